@@ -128,6 +128,10 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     ssh: `${years('reboot-repair')} ${faults('node-repair')}`,
     never: 'an adopted cluster',
   },
+  '`machine restart`; `up` with a wrong peer URL or key': {
+    local: 'reports/foreign-etcd',
+    never: 'an adopted cluster; another CA or encryption key',
+  },
   '`applicationFailover`': {
     local: 'clusters/failover',
     ssh: `${life('power-cut')} ${outages('zone')}`,

@@ -23,6 +23,7 @@ import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { awaitReloaded } from './await-certificates.ts';
 import { renderKubeletConf } from './kubelet-conf.ts';
+import { keySource, outvotedKeys } from './outvoted-keys.ts';
 import { currentRotation, isRotationFileNeeded, unfinishedRotationError } from './rotation-state.ts';
 
 export function certificateSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
@@ -46,7 +47,7 @@ function holders(spec: ClusterSpec, observed: Observation): { machine: MachineSp
 
 /**
  * Throws PKI_CONFLICT when machines hold different sets of keys, or ROTATION_UNFINISHED if an interrupted rotation is
- * the reason. A person has to decide which set is right.
+ * the reason. Without a majority, a person has to decide which set is right.
  */
 export function refusePkiConflicts(spec: ClusterSpec, observed: Observation): void {
   const rotation = currentRotation(spec, observed);
@@ -59,7 +60,10 @@ export function refusePkiConflicts(spec: ClusterSpec, observed: Observation): vo
     const found = copies.map(({ name, sha256 }) => `${name} has ${sha256.slice(0, 12)}…`).join(', ');
     if (rotation !== undefined)
       throw unfinishedRotationError(rotation.state, `${path} is not the same on all machines: ${found}`);
-    throw new QuorateError('PKI_CONFLICT', `${path} is not the same on all machines: ${found}`);
+    const isOutvoted = outvotedKeys(spec, observed).some((odd) => odd.paths.includes(path) && keySource(observed, odd));
+    throw new QuorateError('PKI_CONFLICT', `${path} is not the same on all machines: ${found}`, {
+      ...(isOutvoted && { hint: "copy the majority's files: quorate up" }),
+    });
   }
 }
 

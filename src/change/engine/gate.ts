@@ -8,7 +8,7 @@ import { probeFailoverPaths } from '../../cluster/failover/probe.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
 import type { Observation } from '../../cluster/observed.ts';
-import { clusterView } from '../../cluster/view/view.ts';
+import { clusterView, type MemberView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
@@ -37,7 +37,7 @@ export async function checkQuorumGate(
   const { spec } = tools.fleet;
   const observed = await observeSettled(ctx, tools, disruption);
   refuseSplit(observed);
-  const { leader, votes } = clusterView(spec, observed);
+  const { leader, votes, members } = clusterView(spec, observed);
   if (leader === undefined) {
     throw new QuorateError('ETCD_UNAVAILABLE', `${what} on ${disruption.machine}: ${unreachableReason(observed)}`, {
       hint: 'start the etcd members (quorate status lists them), then run the same command again',
@@ -45,7 +45,7 @@ export async function checkQuorumGate(
   }
   // The user has agreed to the plan, and a single voter cannot be changed without an outage.
   const decision = mayDisrupt(votes, { ...disruption, outageAccepted: true });
-  if (!decision.allowed) throw refusal(what, disruption, decision);
+  if (!decision.allowed) throw refusal(what, disruption, decision, members);
   refuseLastApiServer(spec, observed, what, disruption);
   const refused = failoverRefusal(spec, observed, what, disruption);
   if (refused !== undefined) throw refused;
@@ -74,8 +74,14 @@ function unreachableReason({ etcd }: Observation): string {
   return isPresent(etcd) ? 'etcd has no leader' : 'etcd does not answer';
 }
 
-function refusal(title: string, { machine }: Disruption, decision: QuorumDecision): QuorateError {
-  return new QuorateError('ETCD_QUORUM_AT_RISK', `${title} on ${machine}: ${decision.reason}`, {
+function refusal(
+  title: string,
+  { machine }: Disruption,
+  decision: QuorumDecision,
+  members: readonly MemberView[],
+): QuorateError {
+  const conflicts = members.map(({ name, conflict }) => (conflict ? `\n  ${name}: ${conflict}` : '')).join('');
+  return new QuorateError('ETCD_QUORUM_AT_RISK', `${title} on ${machine}: ${decision.reason}${conflicts}`, {
     data: { ...decision },
   });
 }
@@ -94,7 +100,7 @@ export function refuseQuorumRisk(spec: ClusterSpec, observed: Observation, steps
   for (const { title, disruption } of steps) {
     if (disruption === undefined) continue;
     const decision = mayDisrupt(votes, { ...disruption, outageAccepted: true });
-    if (!decision.allowed) throw refusal(title, disruption, decision);
+    if (!decision.allowed) throw refusal(title, disruption, decision, clusterView(spec, observed).members);
     votes = afterAction(votes, disruption);
   }
 }

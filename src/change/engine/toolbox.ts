@@ -21,6 +21,7 @@ import {
   sharedPathsOf,
 } from '../../pki/shared.ts';
 import { apiServerPortOf, isOurs, requireLevel } from '../../spec/owners.ts';
+import { outvotedKeys } from '../certificates/outvoted-keys.ts';
 import type { Evidence } from '../plan/irreversible.ts';
 import type { ChangeMode } from '../plan/modes.ts';
 import { RunState } from '../plan/run-state.ts';
@@ -92,10 +93,11 @@ async function loadShared(ctx: Context, fleet: Fleet, seen?: Observation): Promi
   requireLevel(fleet.spec, 'built', "issuing certificates from quorate's own keys");
   // Machines may have been started since the run began.
   const observed = seen ?? (await observe(ctx, fleet, { parts: [] }));
+  const outvoted = outvotedKeys(fleet.spec, observed).map(({ machine }) => machine.name);
   const machines = machinesWithSharedPki(fleet.spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     const isComplete = facts && sharedPathsOf(fleet.spec, machine).every((path) => facts.files[path] !== undefined);
-    if (!isComplete) return [];
+    if (!isComplete || outvoted.includes(machine.name)) return [];
     return [{ name: machine.name, paths: heldPathsOf(fleet.spec, machine).filter((path) => path in facts.files) }];
   });
   const holderOf = (path: string) => machines.find(({ paths }) => paths.includes(path))?.name;

@@ -5,11 +5,13 @@ import { readMemberStatus } from '../../cluster/etcd/membership.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import type { ObservedEtcd, ObservedMember } from '../../cluster/etcd/types.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
+import { withConflicts } from '../../cluster/machines/port-holders.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
 import { lastLine } from '../../core/text.ts';
+import { scaledTimeout } from '../../core/time/time-factor.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -34,13 +36,29 @@ export async function openEtcd(ctx: Context, spec: ClusterSpec, options: FleetOp
 export async function inspectEtcd(ctx: Context, fleet: Fleet): Promise<ObservedEtcd> {
   // The facts of an adopted cluster's hosts show that they are its own, and which member each one has.
   const etcd = isOurs(fleet.spec, 'etcd')
-    ? await readEtcd(ctx, machinesOf(fleet)).catch(() => undefined)
+    ? await readEtcd(ctx, machinesOf(fleet)).then(
+        (read) => explainDown(ctx, fleet, read),
+        () => undefined,
+      )
     : (await observe(ctx, fleet, { parts: ['etcd'] })).etcd;
   throwIfAborted(ctx);
   if (isPresent(etcd)) return etcd;
   // Machines that quorate creates never belong to another cluster.
   if (fleet.provider === undefined) refuseForeignCluster(fleet.spec, await observe(ctx, fleet, { parts: [] }));
   throw await explainUnreachable(ctx, fleet);
+}
+
+/** A machine without power must not delay the list for long. */
+const EXPLAIN_MS = 4_000;
+
+async function explainDown(ctx: Context, fleet: Fleet, etcd: ObservedEtcd): Promise<ObservedEtcd> {
+  const machines = fleet.machines.filter(({ name }) => etcd.members.some((one) => one.name === name && !one.status));
+  if (machines.length === 0) return etcd;
+  const timeout = scaledTimeout(EXPLAIN_MS);
+  const brief = { ...ctx, signal: AbortSignal.any([ctx.signal, timeout.signal]) };
+  const seen = await observe(brief, { ...fleet, machines }, { parts: [], skipPins: true }).catch(() => undefined);
+  timeout.end();
+  return withConflicts(etcd, seen?.machines ?? {});
 }
 
 function machinesOf(fleet: Fleet): readonly Machine[] {

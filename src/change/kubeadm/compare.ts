@@ -1,4 +1,5 @@
 // The entry test for joins and upgrades: kubeadm must write what runs, or it would drop the owner's changes.
+import { moveCopies } from '../../cluster/health/layers/static-pods.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
 import type { Observed } from '../../cluster/observed.ts';
@@ -10,6 +11,8 @@ import { writeYaml } from '../../core/formats/yaml.ts';
 import { hideSecrets } from '../../core/secrets/secret-patterns.ts';
 import { shellQuote } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { STATIC_PODS } from '../../machines/log.ts';
+import type { Layout } from '../../node/facts/layout.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
 import { isNode } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions/versions.ts';
@@ -115,7 +118,11 @@ async function obstaclesOn(ctx: Context, node: NodeState, { cluster }: KubeadmCo
   const add = (text: string, hint: string, path?: string) => found.push({ text: `${host.name}: ${text}`, hint, path });
   if (layout.programs.kubeadm === undefined) add('kubeadm is not installed', `install kubeadm on ${host.name}`);
   for (const path of layout.strayManifests)
-    add(`the kubelet also reads ${path}, and may run it instead of the real manifest`, moveHint(host.name, path), path);
+    add(
+      `the kubelet also reads ${path}, and may run it instead of the real manifest`,
+      moveHint(host.name, layout, path),
+      path,
+    );
   if (layout.apiServer === undefined) return found;
   if (!node.isControlPlane || layout.manifestsDir !== MANIFESTS_DIR)
     add(`its API server does not run from ${MANIFESTS_DIR}/kube-apiserver.yaml`, 'keep this cluster at level operate');
@@ -134,7 +141,9 @@ async function obstaclesOn(ctx: Context, node: NodeState, { cluster }: KubeadmCo
   return found;
 }
 
-function moveHint(machine: string, path: string): string {
+function moveHint(machine: string, { components }: Layout, path: string): string {
+  const pod = STATIC_PODS.find((name) => components[name]?.copies?.includes(path));
+  if (pod !== undefined) return moveCopies(machine, pod).command;
   return `quorate machine exec ${machine} -- mv ${shellQuote(path)} /root/`;
 }
 

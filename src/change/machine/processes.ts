@@ -1,5 +1,4 @@
 import type { Context } from '../../core/context.ts';
-import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { libraryCall } from '../../node/scripts/script.ts';
@@ -7,14 +6,11 @@ import { SHUTDOWN_DELAY_FLAG } from '../../spec/network/balancer-timing.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
 import script from './running-api-server.sh';
 
-/** Process ids separated by spaces, or an empty string. Names are cut at 15 characters (proc(5), comm). */
+const PIDS_SCRIPT = libraryCall('own-processes', 'own_pids');
+
+/** The IDs of the cluster's own processes of this name, separated by spaces, or an empty string. */
 export async function findPids(ctx: Context, host: Machine, program: string): Promise<string> {
-  const { stdout, stderr, exitCode } = await host.exec(ctx, ['pgrep', '-x', program.slice(0, 15)], {
-    allowFailure: true,
-  });
-  // Exit code 1 means that none matches.
-  if (exitCode > 1)
-    throw new QuorateError('COMMAND_FAILED', `${host.name}: pgrep exited with ${exitCode}: ${stderr.trim()}`);
+  const { stdout } = await host.exec(ctx, ['sh', '-c', PIDS_SCRIPT, 'own-pids', program]);
   return stdout.trim().split('\n').join(' ');
 }
 
@@ -24,10 +20,12 @@ export async function isRunning(ctx: Context, host: Machine, program: string): P
 
 const STOP_SCRIPT = libraryCall('stop-program', 'stop_program');
 
-/** True if the program ran and has exited. */
-export async function stopProgram(ctx: Context, host: Machine, program: string): Promise<boolean> {
-  const argv = ['sh', '-c', STOP_SCRIPT, 'stop-program', program.slice(0, 15), '0'];
-  return (await host.exec(ctx, argv, { timeoutMs: STOP_DEADLINE_MS })).stdout.trim() === 'stopped';
+/** True if the program ran and has exited. `delaySeconds`: how long it keeps serving after SIGTERM. */
+export async function stopProgram(ctx: Context, host: Machine, program: string, delaySeconds = 0): Promise<boolean> {
+  const argv = ['sh', '-c', STOP_SCRIPT, 'stop-program', program.slice(0, 15), `${delaySeconds}`];
+  return (
+    (await host.exec(ctx, argv, { timeoutMs: STOP_DEADLINE_MS + 2 * delaySeconds * 1000 })).stdout.trim() === 'stopped'
+  );
 }
 
 export interface RunningApiServer {
@@ -62,7 +60,8 @@ export async function awaitStopped(ctx: Context, remote: Machine, program: strin
 export async function killProgram(ctx: Context, remote: Machine, program: string): Promise<void> {
   const condition = `${program} on ${remote.name} is gone`;
   await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(), intervalMs: 200 }, async () => {
-    await remote.exec(ctx, ['pkill', '-KILL', '-x', program.slice(0, 15)], { allowFailure: true });
+    const argv = ['pkill', '-KILL', '-x', program.slice(0, 15), '--ns', '1', '--nslist', 'net'];
+    await remote.exec(ctx, argv, { allowFailure: true });
     return (await findPids(ctx, remote, program)) === '' ? true : 'the process is still running';
   });
 }

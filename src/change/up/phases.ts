@@ -27,6 +27,7 @@ import { prepareMachines } from './prepare-machines.ts';
 import { recordCluster } from './record-cluster.ts';
 import { removeMachines } from './remove-machines.ts';
 import { removeRewindMarks } from './remove-rewind-marks.ts';
+import { repairControlPlane } from './repair-control-plane.ts';
 import { awaitRecovery, returnMachines, returnNodes } from './return-nodes.ts';
 import { rollControlPlanes } from './roll-control-planes.ts';
 import { rollWorkers } from './roll-workers.ts';
@@ -67,6 +68,7 @@ export const PHASES: readonly Phase[] = [
   ...besideKubeadm(requireManage),
   ...ADOPTION_PHASES,
   ...ours('record', announceChange),
+  repairControlPlane,
 
   // The endpoint
   ...ours('control-plane', serveEndpoint),

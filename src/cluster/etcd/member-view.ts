@@ -11,7 +11,7 @@ export interface MemberView extends ObservedMember {
   readonly name: string;
   /** False if the member has never started. */
   readonly hasName: boolean;
-  /** The machine at its peer address. */
+  /** The machine that runs it. */
   readonly machine?: MachineSpec;
   readonly role: 'leader' | 'follower' | 'learner' | 'down';
   /** The member's vote counts: it responds, knows a leader and is not corrupt. */
@@ -39,7 +39,7 @@ export function viewMembers(etcd: ObservedEtcd, machines: readonly MachineSpec[]
   const leader = leaderId(etcd);
   return etcd.members.map((member) => {
     const { id, name, isLearner, status } = member;
-    const machine = machines.find(({ address }) => isMemberAt(member, address));
+    const machine = machineOf(member, machines);
     const alarms = etcd.alarms.filter(({ memberId }) => memberId === id).map(({ alarm }) => alarm);
     const follows = status === undefined || status.leaderId === '0' ? undefined : status.leaderId;
     return {
@@ -54,6 +54,13 @@ export function viewMembers(etcd: ObservedEtcd, machines: readonly MachineSpec[]
       alarms,
     };
   });
+}
+
+/** A member with a wrong peer URL still has its machine's name, and has published its client URL. */
+function machineOf(member: ObservedMember, machines: readonly MachineSpec[]): MachineSpec | undefined {
+  const isServing = ({ name, address }: MachineSpec) =>
+    name === member.name && isMemberAt({ peerURLs: member.clientURLs }, address);
+  return machines.find(isServing) ?? machines.find(({ address }) => isMemberAt(member, address));
 }
 
 /** The leader of the newest term: a partitioned member still reports the previous leader. */

@@ -29,6 +29,8 @@ export interface ObservedMember {
     readonly errors: readonly string[];
   };
   readonly error?: string;
+  /** The foreign process that has its port, in words. */
+  readonly conflict?: string;
 }
 
 /** Alarms: NOSPACE, CORRUPT, or the number of an unknown one. */

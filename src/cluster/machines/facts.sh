@@ -12,6 +12,7 @@
 . lib/hardware-report.sh
 . lib/host-facts.sh
 . lib/layout.sh
+. lib/port-holders.sh
 . lib/programs.sh
 . lib/systemd.sh
 . lib/vrrp.sh
@@ -63,6 +64,7 @@ if [ -f "$WRITTEN_DIR$CONTAINERD_CONFIG_PATH" ] && ! cmp -s "$WRITTEN_DIR$CONTAI
 fi
 discover_layout
 print_layout
+port_holders
 # What lies elsewhere on hosts that quorate did not build. `named` has a path on each line.
 named='' other_data='' skipped=/nonexistent
 if ! is_built_by_quorate; then
@@ -113,8 +115,10 @@ for file in /proc/[0-9]*/comm; do
   read -r program < "$file"
   case $program in
     etcd | kube-apiserver)
+      pid=${file%/comm}
+      is_own_process "$program" "${pid#/proc/}" || continue
       printf 'running\t%s\n' "$program"
-      [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started "$program" "${file%comm}stat" ;;
+      started "$program" "${file%comm}stat" ;;
     kube-scheduler) started kube-scheduler "${file%comm}stat" ;;
     # Containers on the machine may run processes with the same names.
     kube-proxy | flanneld) [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started "$program" "${file%comm}stat" ;;

@@ -23,7 +23,7 @@ import { STABLE_MS } from '../../node/facts/facts.ts';
 import { type HardwareReport, parseHardwareReport } from '../../node/facts/hardware-report.ts';
 import { parseHostFacts } from '../../node/facts/host-facts.ts';
 import type { JobRecord } from '../../node/facts/jobs.ts';
-import { parseAdoptedMark, parseLayout } from '../../node/facts/layout.ts';
+import { parseAdoptedMark } from '../../node/facts/layout.ts';
 import { parseRewindMark } from '../../node/facts/rewind-mark.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/host/kernel-settings.ts';
 import { renderScript } from '../../node/scripts/script.ts';
@@ -36,15 +36,21 @@ import { DATA_DIRECTORIES, parseKernelFacts, WORKING_DIRECTORIES } from './kerne
 import listTables from './list-tables.sh';
 import { parseNetworkFacts } from './network-facts.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from './next-boot.ts';
+import portHolders from './port-holders.sh';
+import { parseComponents, parseStarts } from './process-facts.ts';
 
-export const FACTS_SCRIPT: string = renderScript(factsScript, {
-  LIST_TABLES: renderScript(listTables),
-  HOST_PACKAGES: HOST_PACKAGES.join(' '),
-  DATA_DIRECTORIES: DATA_DIRECTORIES.join(' '),
-  WORKING_DIRECTORIES: WORKING_DIRECTORIES.join(' '),
-  KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),
-  KERNEL_MODULES: OBSERVED_MODULES.join(' '),
-});
+export const FACTS_SCRIPT: string = renderScript(
+  factsScript,
+  {
+    LIST_TABLES: renderScript(listTables),
+    HOST_PACKAGES: HOST_PACKAGES.join(' '),
+    DATA_DIRECTORIES: DATA_DIRECTORIES.join(' '),
+    WORKING_DIRECTORIES: WORKING_DIRECTORIES.join(' '),
+    KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),
+    KERNEL_MODULES: OBSERVED_MODULES.join(' '),
+  },
+  { 'port-holders': portHolders },
+);
 
 const backupCopy: z.ZodType<SuccessfulBackup> = z.object({
   machine: z.string(),
@@ -80,8 +86,6 @@ const rehearsalState: z.ZodType<RehearsalState> = z.object({
 
 /** Bit of CAP_SYS_RESOURCE in a capability mask (linux/capability.h). */
 const CAP_SYS_RESOURCE = 24n;
-/** The unit of times in /proc/PID/stat (USER_HZ is 100 on amd64 and arm64). */
-const TICK_MS = 10;
 const UNREADABLE = /(\/(?:etc|opt|usr|var)\/[\w/.@-]+)\W+(?:Input\/output error|Structure needs cleaning)/;
 
 /** Reads the facts in one command. Throws MACHINE_UNREACHABLE and what exec throws. */
@@ -205,7 +209,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(foreign.length > 0 && { foreign }),
     ...(of('adopted').length === 0 ? {} : { adopted: parseAdoptedMark(fromBase64(of('adopted')[0]?.[0] ?? '')) }),
     ...(admitted.length > 0 && { admitted }),
-    layout: parseLayout(of('layout')),
+    ...parseComponents(of),
     ...(facts.tools === 'missing' && { lacksTools: true }),
     ...(lines('running').includes('etcd') && of('etcd-key').length > 0 && { missingEtcdKeys: lines('etcd-key') }),
     hasEtcdData: facts['etcd-data'] === 'yes',
@@ -226,18 +230,6 @@ function parseVrrp(states: string[][], socket?: string): Pick<MachineFacts, 'vrr
     ...(states.length === 0 ? {} : { vrrpStates: Object.fromEntries(states) }),
     ...(socket === 'missing' ? { lacksVrrpSocket: true } : {}),
   };
-}
-
-/** Counts back from the script's own start, so that a clock that was set since the boot does not matter. */
-function parseStarts(records: string[][], nowMs: number): Pick<MachineFacts, 'startedMs'> {
-  const nowTicks = Number(records.find(([name]) => name === 'self')?.[1]);
-  const startedMs: Record<string, number> = {};
-  for (const [name = '', ticks] of records.filter(([name]) => name !== 'self')) {
-    const atMs = Math.round(nowMs - (nowTicks - Number(ticks)) * TICK_MS);
-    // A pod may run a second scheduler. The oldest process is the one that could hold an old lease.
-    startedMs[name] = Math.min(atMs, startedMs[name] ?? atMs);
-  }
-  return Object.keys(startedMs).length === 0 ? {} : { startedMs };
 }
 
 /** A user without a group of the same name does not count. */

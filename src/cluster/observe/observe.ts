@@ -41,6 +41,7 @@ import { clocksOf } from '../machines/clocks.ts';
 import { withOwnFacts } from '../machines/foreign.ts';
 import type { InspectionRequest } from '../machines/inspect-host.ts';
 import { inspectMachine } from '../machines/machine-facts.ts';
+import { withConflicts } from '../machines/port-holders.ts';
 import { readAlertmanagerFile } from '../named-files/alertmanager-config.ts';
 import { observeBucketFiles } from '../named-files/bucket-credentials.ts';
 import { readHostFiles } from '../named-files/host-files.ts';
@@ -159,7 +160,9 @@ async function observeParts(
       ? readApi()
       : { apiServers: parts.length === 0 ? [] : notAsked(fleet, machines), kube: NOT_ASKED },
   ]);
-  const placed = isPresent(etcd) ? clusterBackend(spec).placeMembers(spec, etcd, machines) : etcd;
+  const placed = isPresent(etcd)
+    ? withConflicts(clusterBackend(spec).placeMembers(spec, etcd, machines), machines)
+    : etcd;
   // A cluster that is starting for the first time holds nothing, unless it serves already.
   const isAbsent = (part: unknown) => isEmpty && isUnread(part) && !api.apiServers.some(({ ready }) => ready);
   // The owner's external etcd need not be in cluster.yaml.

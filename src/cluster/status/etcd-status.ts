@@ -63,6 +63,8 @@ export interface EtcdMember {
   readonly hasStarted: boolean;
   /** The machine in cluster.yaml with the member's address, if there is one. */
   readonly machine?: string;
+  /** Set if the member is down, and a foreign process has its port. */
+  readonly conflict?: string;
 }
 
 export function etcdReport(spec: ClusterSpec, etcd: ObservedEtcd): EtcdReport {
@@ -80,8 +82,14 @@ export function etcdReport(spec: ClusterSpec, etcd: ObservedEtcd): EtcdReport {
 export function memberList(spec: ClusterSpec, etcd: ObservedEtcd): readonly EtcdMember[] {
   return sorted(
     clusterView(spec, { etcd }).members.map((member) => {
-      const { peerURLs, clientURLs } = member;
-      return { ...identityOf(member), peerURLs, clientURLs, hasStarted: clientURLs.length > 0 };
+      const { peerURLs, clientURLs, conflict } = member;
+      return {
+        ...identityOf(member),
+        peerURLs,
+        clientURLs,
+        hasStarted: clientURLs.length > 0,
+        ...(conflict && { conflict }),
+      };
     }),
   );
 }
@@ -103,7 +111,7 @@ function identityOf(member: MemberView): Pick<EtcdMember, 'name' | 'id' | 'machi
 function memberRow(member: MemberView, newest: number): EtcdMemberRow {
   const { role, status, follows } = member;
   const about = { ...identityOf(member), role };
-  if (status === undefined) return { ...about, errors: [member.error ?? 'does not answer'] };
+  if (status === undefined) return { ...about, errors: [member.conflict ?? member.error ?? 'does not answer'] };
   const { version, dbSizeBytes, dbInUseBytes, raftTerm, raftIndex } = status;
   // etcd before 3.6 does not report its quota. quorate gives every member the same quota.
   const quotaBytes = status.quotaBytes ?? QUOTA_BACKEND_BYTES;

@@ -96,7 +96,8 @@ function makeView(spec: ClusterSpec, observed: Partial<Observation>): ClusterVie
   const view = (machine: MachineSpec): MachineView => {
     const { state = 'unreachable', facts } = seen[machine.name] ?? {};
     const planningFacts = facts ?? (state === 'absent' ? bareFacts(machine) : undefined);
-    const member = memberOf(members, machine);
+    const own = members.filter((one) => (one.machine ?? machine) === machine);
+    const member = memberOf(own, machine) ?? memberOf(members, machine);
     const node = findByName(kube?.nodes, machine.name);
     const about = { state, facts, planningFacts, member, node };
     const stage = runsEtcd(spec, machine) ? memberStage(about, life, hasFormed) : serverStage(about);

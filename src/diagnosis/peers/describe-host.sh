@@ -47,7 +47,7 @@ section cmdline 'cat /proc/cmdline'
 file_section unit-files 'find /etc/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked\n"
   find /run/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked-runtime\n"'
 section units 'systemctl list-units --no-legend --plain --state=running,failed'
-section processes 'ps -e -o stat=,comm= | sed -n "/^[Tt]/p"'
+section processes 'ps -e -o stat=,pid=,comm= | sed -n "/^[Tt]/p"'
 # shellcheck disable=SC2016 # the inner shell expands it
 section limits 'for name in containerd crio kubelet; do
     pid=$(pgrep -ox $name) && sed -nE "s/^Max (open files|processes) +([^ ]+).*/$name\t\1\t\2/p" /proc/$pid/limits

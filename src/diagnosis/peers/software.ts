@@ -1,6 +1,7 @@
 // Traits of services, programs and their configuration files.
 
 import { placeOfPath } from '../../cluster/findings/error-places.ts';
+import { stopHolder } from '../../cluster/health/layers/taken-ports.ts';
 import { isSecretName } from '../../core/secrets/secret-patterns.ts';
 import { OBSERVED_UNITS } from '../../node/catalogue.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
@@ -48,7 +49,8 @@ export const services: TraitSource = {
       return isKnown ? [{ key: `running ${unit}`, text: `running unit ${unit}`, weight: 5 }] : [];
     }),
     ...lines('processes').map((line): Trait => {
-      const name = wordsOf(line).slice(1).join(' ');
+      const [, pid = '', ...words] = wordsOf(line);
+      const name = words.join(' ');
       const hazardIf = ESSENTIAL.test(name) ? 'extra' : undefined;
       return {
         key: `stopped ${name}`,
@@ -58,7 +60,7 @@ export const services: TraitSource = {
         hazardIf,
         place: 'processes',
         breaks: hazardIf ? 'anything' : 'nothing',
-        undo: () => ['pkill', '-CONT', '-x', name],
+        undo: () => ['kill', '-CONT', pid],
       };
     }),
     ...lines('limits').map((line): Trait => {
@@ -123,10 +125,8 @@ function portHolders(
       /^\S+\s+\d+\s+\d+\s+\S+:(\d+)\s.*?\(\("([^"]+)",pid=(\d+)/.exec(line) ?? [];
     if (!needed.includes(Number(port)) || OF_CLUSTER.test(program) || OF_SOCKET_UNITS.test(program)) return [];
     const unit = units.get(pid) ?? '';
-    // A program that somebody started by hand belongs to the unit of that login.
-    const isService = unit.endsWith('.service') && !/^(ssh|cron|user@|quorate|kubelet|containerd|docker)/.test(unit);
-    const stop = isService ? ['systemctl', 'disable', '--now', unit] : ['kill', pid];
-    const text = `${program}${isService ? ` (${unit})` : ''} listens on port ${port}`;
+    const stop = stopHolder({ pid: Number(pid), ...(unit.endsWith('.service') && { unit }) });
+    const text = `${program}${stop.includes(unit) ? ` (${unit})` : ''} listens on port ${port}`;
     return [
       {
         key: `holder ${port}`,

@@ -1,7 +1,8 @@
 // What machines must share, and do not. Where a majority agrees, the command makes the odd one follow. Pure.
 
-import { currentRotation } from '../../change/certificates/rotation-state.ts';
-import { inspectWith, onMachine, repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
+import { keySource, outvotedKeys } from '../../change/certificates/outvoted-keys.ts';
+import { ifManaged } from '../../cluster/advice/advice.ts';
+import { inspectWith, onMachine, repairWithUp } from '../../cluster/advice/next-step.ts';
 import type { Situation } from '../../cluster/findings/finding.ts';
 import type { MachineInput } from '../../cluster/findings/machine.ts';
 import { alteredFiles, machineInputs } from '../../cluster/findings/machine.ts';
@@ -10,7 +11,6 @@ import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { LayoutComponentName } from '../../node/facts/layout.ts';
-import { ENCRYPTION_CONFIG_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { controlPlanes } from '../../spec/types.ts';
@@ -70,7 +70,8 @@ function voteOn(
   return first && odd.length > 0 ? { majority: [first, ...others], odd } : undefined;
 }
 
-const namesOf = (inputs: readonly MachineInput[]): string => abbreviateNames(inputs.map(({ machine }) => machine.name));
+const namesOf = (inputs: readonly Pick<MachineInput, 'machine'>[]): string =>
+  abbreviateNames(inputs.map(({ machine }) => machine.name));
 
 export function disagreements(
   spec: ClusterSpec,
@@ -79,7 +80,7 @@ export function disagreements(
 ): readonly Cause[] {
   const planes = machineInputs(spec, observed).filter(({ machine }) => machine.role === 'control-plane');
   const voters = controlPlanes(spec).length;
-  const keys = isOurs(spec, 'pki') && currentRotation(spec, observed) === undefined ? oddKeys(planes, voters) : [];
+  const keys = oddKeys(spec, observed);
   return [...keys, ...oddFlags(spec, planes, voters)].map((finding) => {
     const isOwn = (one: Situation) => isSymptom(one) && one.layer === 'static-pods' && one.machine === finding.machine;
     return {
@@ -91,39 +92,21 @@ export function disagreements(
   });
 }
 
-function oddKeys(planes: readonly MachineInput[], voters: number): readonly Situation[] {
-  const votes = SHARED_PATHS.flatMap((path) => {
-    const vote = voteOn(planes, voters, ({ facts }) => facts.files[path]?.sha256);
-    return vote ? { path, ...vote } : [];
-  });
-  const isServing = ({ observed, machine }: MachineInput) =>
-    observed.apiServers.some((one) => one.machine === machine.name && one.ready);
-  const source = planes.find((one) => isServing(one) && votes.every(({ majority }) => majority.includes(one)));
-  return planes.flatMap((plane): Situation[] => {
-    const { name } = plane.machine;
-    const own = votes.filter(({ odd }) => odd.includes(plane));
-    if (source === undefined || own[0] === undefined) return [];
-    const paths = own.map(({ path }) => path);
-    const send = onMachine(source.machine.name, 'tar', '-cC', '/', ...paths.map((path) => path.slice(1)));
-    const receive = onMachine(name, 'tar', '-xC', '/', '--backup=numbered');
-    const restart = onMachine(name, 'pkill', '-x', 'kube-apiserver|kube-controller', '--ns', '1', '--nslist', 'net');
-    const caveat = paths.includes(ENCRYPTION_CONFIG_PATH)
-      ? `. Secrets that ${name} has written with its own key need that copy`
-      : '';
-    return [
-      {
-        id: 'machines-disagree',
-        machine: name,
-        title: `${name} has other keys than ${namesOf(own[0].majority)}`,
-        found: paths.map((path) => `${path} differs, and all control planes must share it`),
-        explains: [],
-        ...repairWith(
-          `${send} | ${receive} && ${restart}`,
-          `copies the files of the majority, and restarts what reads them. It keeps the others as FILE.~N~${caveat}`,
-        ),
-      },
-    ];
-  });
+function oddKeys(spec: ClusterSpec, observed: Observation): readonly Situation[] {
+  return outvotedKeys(spec, observed)
+    .filter((odd) => keySource(observed, odd))
+    .map(({ machine: { name }, paths, majority }) => ({
+      id: 'machines-disagree',
+      machine: name,
+      title: `${name} has other keys than ${namesOf(majority)}`,
+      found: paths.map((path) => `${path} differs, and all control planes must share it`),
+      explains: [],
+      ...ifManaged(
+        spec,
+        'control-plane',
+        repairWithUp("copies the majority's files, keeps the others beside them, and restarts what reads them"),
+      ),
+    }));
 }
 
 function oddFlags(spec: ClusterSpec, planes: readonly MachineInput[], voters: number): readonly Situation[] {

@@ -1,17 +1,17 @@
 // Situations of a single etcd member while the others have a leader.
 
 import { adviceFor, ifManaged } from '../../cluster/advice/advice.ts';
-import { inspectWith, onMachine, repairWith } from '../../cluster/advice/next-step.ts';
-import { etcdctl } from '../../cluster/etcd/etcdctl.ts';
+import { inspectWith, onMachine, repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
+import { restartComponent } from '../../cluster/advice/restart.ts';
 import { explainsAll, explainsOn, NEEDS_MEMBER } from '../../cluster/findings/explains.ts';
 import type { Finding, Situation, SituationRule } from '../../cluster/findings/finding.ts';
 import { hasJustStarted, isRecent } from '../../cluster/findings/starting.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { evidenceOf, FIND_MACHINE, ifProven } from '../../cluster/view/evidence.ts';
+import { type WrongPeerUrl, wrongPeerUrls } from '../../cluster/view/peer-urls.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
-import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 
 /** A member that is down while its machine is up, or whose data differs from the others. */
@@ -20,8 +20,8 @@ export const lostMembers: SituationRule = (spec, observed) =>
     const { name, role } = machine;
     const { facts, member } = clusterView(spec, observed).machine(name);
     if (facts === undefined || member === undefined || member.isLearner) return [];
-    const misplaced = wrongPeerUrl(spec, observed, machine);
-    if (misplaced !== undefined) return [misplaced];
+    const misplaced = wrongPeerUrls(spec, observed).find((one) => one.machine === machine);
+    if (misplaced !== undefined) return [wrongPeerUrl(spec, misplaced)];
     // `up` starts the member for the first time.
     if (!facts.hasEtcdData && member.clientURLs.length === 0) return [stoppedMember(spec, observed, name)];
     const evidence = evidenceOf(spec, observed, { what: 'member', machine: name });
@@ -33,34 +33,27 @@ export const lostMembers: SituationRule = (spec, observed) =>
     return [silentMember(observed, machine)];
   });
 
-/** The member list has another URL than the one that the member advertises, so its peers cannot reach it. */
-function wrongPeerUrl(spec: ClusterSpec, observed: Observation, { name, role }: MachineSpec): Finding | undefined {
-  const view = clusterView(spec, observed);
-  const { facts, member } = view.machine(name);
-  const own = facts?.layout.member?.peerUrls ?? [];
-  if (member === undefined || own.length === 0 || member.peerURLs.some((url) => own.includes(url))) return undefined;
-  // Only a working member shows that a URL with another host name is wrong.
-  const endsOf = (urls: readonly string[]) => urls.map((url) => url.replace(/\/\/.*:/, ''));
-  if (member.isUp && endsOf(member.peerURLs).some((one) => endsOf(own).includes(one))) return undefined;
-  const peer = view.members.find((one) => one.isUp && one.id !== member.id)?.machine?.name ?? name;
-  const update = isOurs(spec, 'etcd')
-    ? repairWith(
-        onMachine(peer, ...etcdctl('member', 'update', member.id, `--peer-urls=${own.join()}`)),
-        'corrects the member list, and keeps the data',
-      )
-    : inspectWith(
-        'quorate etcd member list',
-        `shows the members; correct it with: etcdctl member update ${member.id} --peer-urls=${own.join()}`,
-      );
+/** Its peers cannot reach the member. */
+function wrongPeerUrl(spec: ClusterSpec, wrong: WrongPeerUrl): Finding {
+  const { machine, member, wanted } = wrong;
+  const { name, role } = machine;
+  const correct = repairWithUp(`sets the URL to ${wanted}, and keeps the data`);
+  const compare = inspectWith('quorate etcd members', `shows the peer URLs; compare that of ${name} with its flags`);
   return {
     id: 'machines-disagree',
     machine: name,
     title: `the etcd member of ${name} has a wrong peer URL${member.hasName ? '' : ', and has never started'}`,
-    found: [`member ${member.id} is listed at ${member.peerURLs.join(', ')}, but ${name} advertises ${own.join(', ')}`],
+    found: [
+      `member ${member.id} is listed at ${member.peerURLs.join(', ')}, ${wanted ? `instead of ${wanted}` : `which ${name} does not advertise`}`,
+    ],
     explains: explainsOn([name], NEEDS_MEMBER),
     layer: 'static-pods',
     // A member that has never started has nothing to lose.
-    ...(member.hasName ? update : ifManaged(spec, role, adviceFor(spec).replaceMember(name))),
+    ...(member.hasName
+      ? wanted
+        ? ifManaged(spec, 'etcd', correct)
+        : compare
+      : ifManaged(spec, role, adviceFor(spec).replaceMember(name))),
   };
 }
 
@@ -92,7 +85,7 @@ export function damagedMember(
 function silentMember(observed: Observation, machine: MachineSpec): Finding {
   const { name } = machine;
   const facts = observed.machines[name]?.facts;
-  const [startedMs, pid] = [facts?.startedMs?.etcd, facts?.layout.components.etcd?.pid];
+  const startedMs = facts?.startedMs?.etcd;
   const about = {
     id: 'etcd-member-lost',
     layer: 'static-pods',
@@ -111,7 +104,7 @@ function silentMember(observed: Observation, machine: MachineSpec): Finding {
       ...inspectWith(log, 'shows why; quorate diagnose advises a new member only if this log shows damaged data'),
     };
   }
-  const restart = pid === undefined ? '' : `; to restart it: ${onMachine(name, 'kill', '-KILL', String(pid))}`;
+  const restart = restartComponent(name, 'etcd', 'restarts it');
   return {
     ...about,
     // Behind a broken path it only seems to hang.
@@ -120,7 +113,7 @@ function silentMember(observed: Observation, machine: MachineSpec): Finding {
     found: ['its process runs and has its data, but does not respond'],
     ...inspectWith(
       onMachine(name, 'ps', '-C', 'etcd', '-o', 'pid,stat,pcpu,rss,etime'),
-      `shows whether it is busy, waits for its disk (D) or is stopped (T)${restart}`,
+      `shows whether it is busy, waits for its disk (D) or is stopped (T); ${restart.command} ${restart.does}`,
     ),
   };
 }

@@ -23,6 +23,7 @@ import { nodesUnderPressure, unreadyNodes } from '../../cluster/health/layers/ku
 import { failedSandboxes, lostFlannelState } from '../../cluster/health/layers/pod-network.ts';
 import { brokenServices, unresponsiveRuntimes } from '../../cluster/health/layers/services.ts';
 import { brokenEtcdPods, brokenStaticPods, overriddenManifests } from '../../cluster/health/layers/static-pods.ts';
+import { takenPorts } from '../../cluster/health/layers/taken-ports.ts';
 import { changedAddresses, movedCluster } from '../../cluster/health/network/address.ts';
 import { takenFloatingAddresses, takenMachineAddresses } from '../../cluster/health/network/address-conflicts.ts';
 import { unusableKubelets } from '../../cluster/health/network/kubelet-access.ts';
@@ -94,6 +95,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
   const rules = [
     observedDeadVoters,
     takenFloatingAddresses,
+    takenPorts,
     brokenServices,
     unresponsiveRuntimes,
     overriddenManifests,
@@ -144,8 +146,8 @@ function withoutLeader(spec: ClusterSpec, observed: Observation, causes: readonl
   const stoppingApi = (one: Finding): Finding =>
     isOnMember(one) ? { ...one, explains: [...one.explains, ...explainsAll(NEEDS_API)] } : one;
   if (causes.some(isOnMember)) return causes.map(stoppingApi);
-  const below = [brokenServices, unresponsiveRuntimes, overriddenManifests, brokenEtcdPods].flatMap((rule) =>
-    rule(spec, observed),
+  const below = [takenPorts, brokenServices, unresponsiveRuntimes, overriddenManifests, brokenEtcdPods].flatMap(
+    (rule) => rule(spec, observed),
   );
   if (below.some((one) => !one.isContained && isOnMember(one))) return [...below.map(stoppingApi), ...causes];
   const down =

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { admissionWorkaround } from '../../cluster/admission/admission.ts';
 import { adviceFor } from '../../cluster/advice/advice.ts';
 import { repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
+import { restartComponent } from '../../cluster/advice/restart.ts';
 import type { Problem } from '../../cluster/findings/condition.ts';
 import { explainsAll, explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../../cluster/findings/explains.ts';
 import type { Finding, SituationRule } from '../../cluster/findings/finding.ts';
@@ -117,9 +118,11 @@ export const forbiddenHealthProbes: SituationRule = (_spec, { apiServers }) => {
         ...explainsAll(['api-servers', 'backends', 'endpoint']),
         ...explainsAll(['control-plane-pods'], 'kube-apiserver'),
       ],
-      kind: 'repair',
-      does: 'restarts one API server, which recreates the default bindings',
-      command: `quorate machine exec ${first.machine} -- pkill -x kube-apiserver`,
+      ...restartComponent(
+        first.machine,
+        'kube-apiserver',
+        'restarts one API server, which recreates the default bindings',
+      ),
     },
   ];
 };

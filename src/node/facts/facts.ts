@@ -5,7 +5,7 @@ import type { EndpointFacts } from './endpoint-facts.ts';
 import type { HardwareReport } from './hardware-report.ts';
 import type { HostFacts } from './host-facts.ts';
 import type { JobName, JobRecord } from './jobs.ts';
-import type { AdoptedMark, Layout } from './layout.ts';
+import type { AdoptedMark, Layout, LayoutComponentName } from './layout.ts';
 import type { RewindMark } from './rewind-mark.ts';
 
 /** Installed programs by path, as JSON. */
@@ -100,6 +100,17 @@ export interface ForeignData {
   readonly name: string;
   /** A path or a process. */
   readonly place: string;
+}
+
+/** A foreign process that listens on the port of a component. */
+export interface PortHolder {
+  readonly component: LayoutComponentName;
+  readonly port: number;
+  readonly pid: number;
+  readonly program: string;
+  /** The systemd service that it runs in. */
+  readonly unit?: string;
+  readonly isInPod?: boolean;
 }
 
 export interface Disk {
@@ -225,7 +236,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly hasEtcdData: boolean;
   /** The disk for etcd's data is configured, and not mounted. */
   readonly isEtcdDiskAway?: boolean;
-  /** `etcd` and `kube-apiserver`, if they run. */
+  readonly portHolders?: readonly PortHolder[];
+  /** `etcd` and `kube-apiserver`, if the cluster's own run. */
   readonly running: readonly string[];
   /** When its init, control plane components, kube-proxy and flanneld started, in epoch ms by its clock. */
   readonly startedMs?: Readonly<Record<string, number>>;

@@ -183,7 +183,8 @@ function service_of(pid,   lines, count, i) {
 function is_the_process(c, pid,   service, i, directory) {
   service = service_of(pid)
   if (service ~ /^quorate-/) return 0
-  if (c != "etcd") return c == "kubelet" || c in manifest || service ~ /^kube/
+  if (c == "kubelet") return !(c in unit) || service == unit[c] || service == ""
+  if (c != "etcd") return c in manifest || service ~ /^kube/
   if (c in manifest) {
     for (i = 1; i <= arguments[manifest[c]]; i++) if (argument[manifest[c], i] ~ /^--data-dir=/) directory = after(argument[manifest[c], i], "=")
     return directory == "" || system("[ " quoted(root "/proc/" pid "/root" directory) " -ef " quoted(root on_host(c, directory)) " ]") == 0

@@ -41,6 +41,7 @@ import metrics from './lib/metrics.sh';
 import movedPeers from './lib/moved-peers.sh';
 import originals from './lib/originals.sh';
 import ownHost from './lib/own-host.sh';
+import ownProcesses from './lib/own-processes.sh';
 import podNetworks from './lib/pod-networks.sh';
 import privateVolumes from './lib/private-volumes.sh';
 import programs from './lib/programs.sh';
@@ -108,6 +109,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'moved-peers': movedPeers,
   originals,
   'own-host': ownHost,
+  'own-processes': ownProcesses,
   'pod-networks': podNetworks,
   'private-volumes': privateVolumes,
   programs,

@@ -41,8 +41,8 @@ function differingFlags(running: Program['flags'], written: Program['flags']): r
     .map((flag) => `--${flag}`);
 }
 
-const removeCopies = (name: string): string =>
-  `remove copies of the manifest, which the kubelet may run instead: quorate machine exec ${name} -- ls ${MANIFESTS_DIR}`;
+const removeCopies = (name: string, program: ProgramName): string =>
+  `restart it from its manifest, without the copies that the kubelet may run instead: quorate machine restart ${name} --component ${program}`;
 
 function asWritten(program: ProgramName, on: MachineControl['on']): MachineControl {
   return {
@@ -52,7 +52,7 @@ function asWritten(program: ProgramName, on: MachineControl['on']): MachineContr
     owner: 'quorate',
     expects: `the flags in ${MANIFESTS_DIR}/${program}.yaml`,
     fix: FIX_RUN_UP,
-    adoptedFix: removeCopies('NAME'),
+    adoptedFix: removeCopies('NAME', program),
     on,
     check: ({ name, programs, manifests }) => {
       const [running, written] = [programs[program]?.flags, manifests?.[program]];
@@ -60,7 +60,7 @@ function asWritten(program: ProgramName, on: MachineControl['on']): MachineContr
       if (written === undefined) return unknownFinding(`${MANIFESTS_DIR}/${program}.yaml cannot be read`);
       const different = differingFlags(running, written);
       if (different.length === 0) return toFinding(true, 'the flags match');
-      const adoptedFix = removeCopies(name);
+      const adoptedFix = removeCopies(name, program);
       const found = `the flags differ: ${firstNames(different)}`;
       return { ...toFinding(false, found, `${adoptedFix}; then run: ${FIX_RUN_UP}`), adoptedFix };
     },

@@ -7,6 +7,8 @@ interface Member {
   readonly name: string;
   readonly address: string;
   isLearner: boolean;
+  /** If it is not the usual one. */
+  peerUrl?: string;
 }
 
 export interface EtcdState {
@@ -95,19 +97,20 @@ export class Etcd {
     const [noun, verb = '', operand = ''] = args.filter((word) => !word.startsWith('-'));
     if (noun === 'endpoint' && verb === 'status') return this.status([urlOf(own, 2379)]);
     if (!this.hasQuorum && !args.includes('--consistency=s')) return failure('context deadline exceeded');
-    if (noun === 'member') return this.#membership(verb, operand);
+    if (noun === 'member') return this.#membership(verb, operand, args);
     if (noun === 'downgrade') this.state.isDowngrading = verb === 'enable';
     if (noun === 'move-leader') this.state.leader = Number.parseInt(verb, 16);
     return args.includes('json') ? json({ header: { revision: this.state.revision } }) : {};
   }
 
-  #membership(verb: string, operand: string): FakeAnswer {
+  #membership(verb: string, operand: string, args: readonly string[]): FakeAnswer {
     const { state } = this;
     const member = state.members.find(({ id }) => id.toString(16) === operand);
     if (verb === 'promote' && member) {
       if (!this.#isUp(member)) return failure('can only promote a learner member which is in sync with leader');
       member.isLearner = false;
     }
+    if (verb === 'update' && member) member.peerUrl = args.at(-1)?.replace('--peer-urls=', '');
     if (verb === 'remove') state.members = state.members.filter((other) => other !== member);
     if (verb === 'add') {
       for (const host of this.#hosts) if (host.spec.name === operand) this.add(host, true);
@@ -115,7 +118,7 @@ export class Etcd {
     }
     const members = state.members.map((one) => ({
       ...{ ID: one.id, name: one.name, isLearner: one.isLearner },
-      ...{ peerURLs: [urlOf(one, 2380)], clientURLs: [urlOf(one, 2379)] },
+      ...{ peerURLs: [one.peerUrl ?? urlOf(one, 2380)], clientURLs: [urlOf(one, 2379)] },
     }));
     return json({ members });
   }

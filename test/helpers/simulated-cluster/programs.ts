@@ -149,6 +149,8 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     for (const verb of ['enable', 'start']) host.systemctl(verb, 'etcd');
   },
   uname: () => 'x86_64\n',
+  'own-pids': ({ host, args: [program = ''] }) =>
+    `${host.state.processes[host.programNamed(program.slice(0, 15)) ?? '']?.pid ?? ''}\n`,
   pgrep: ({ host, args }) => {
     const { pid } = host.state.processes[host.programNamed(args.at(-1) ?? '') ?? ''] ?? {};
     return pid === undefined ? { exitCode: 1 } : `${pid}\n`;

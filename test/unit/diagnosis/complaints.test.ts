@@ -203,6 +203,20 @@ describe('pods that are not created', () => {
   });
 });
 
+it("a quota that denies a provisioner's helper pod is shown in the provisioner's namespace", async () => {
+  const message =
+    'failed to provision volume: pods "helper-pod-create" is forbidden: exceeded quota: team, requested: pods=1';
+  const found = await diagnose({
+    events: [event('rancher.io/local-path_provisioner-x_1', 'PersistentVolumeClaim', 'ProvisioningFailed', message)],
+    objects: {
+      '/api/v1': { resources: [{ kind: 'PersistentVolumeClaim', name: 'persistentvolumeclaims', namespaced: true }] },
+      '/api/v1/namespaces/shop/persistentvolumeclaims/web': { metadata: {}, status: { phase: 'Pending' } },
+      '/api/v1/pods': { items: [{ metadata: { namespace: 'storage' } }] },
+    },
+  });
+  expect(found.situations).toMatchObject([{ command: 'quorate kubectl -n storage describe resourcequota team' }]);
+});
+
 const said = (reporter: string, message: string, subject?: Claim['subject']): Claim => ({
   reporter,
   subject,
@@ -214,7 +228,7 @@ const said = (reporter: string, message: string, subject?: Claim['subject']): Cl
 });
 
 it.each([
-  [false, ['quorate machine exec cp1 -- pkill -x kube-apiserver']],
+  [false, ['quorate machine restart cp1 --component kube-apiserver']],
   [true, []],
 ])('a log line about RBAC counts only if a review confirms it: allowed is %s', async (allowed, commands) => {
   const message =

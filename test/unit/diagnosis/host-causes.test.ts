@@ -173,7 +173,7 @@ it.each<[string, readonly Edit[], string]>([
     [[/^.*127.0.0.1 localhost\n/m, '']],
     '127.0.0.1 localhost >>/etc/hosts',
   ],
-  ['unheard of', [add('processes', 'T containerd')], 'pkill -CONT -x containerd'],
+  ['unheard of', [add('processes', 'T 812 containerd')], 'kill -CONT 812'],
   ['context deadline exceeded', [table('tcp dport 7445 drop # handle 2')], 'nft delete rule inet site in handle 2'],
   // These differences are no evidence.
   ['unheard of', [dropIn('TasksMax=5000'), [/192\.0\.2\.53/, '192.0.2.54'], DROP], 'reboot w1 --repair'],

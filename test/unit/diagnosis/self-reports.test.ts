@@ -155,11 +155,11 @@ describe('a key that differs', () => {
   const situationsIn = (observed: Seen) =>
     judge(spec, { observed, probes: { probed: observed, faults: [], damagedMembers: [], volumes: [] } }).situations;
 
-  it('is copied from the majority, and the odd one is kept', () => {
+  it('is copied from the majority', () => {
     expect(situationsIn(withKey(healthy, 'cp1'))).toMatchObject([
       {
         title: 'cp1 has other keys than cp2, cp3',
-        command: expect.stringMatching(/^quorate machine exec cp2 -- tar .*sa.key \| .* cp1 .*--backup=numbered/),
+        command: 'quorate up',
       },
     ]);
   });
@@ -173,7 +173,7 @@ describe('a key that differs', () => {
 
 it.each([
   ['', false, 'quorate etcd member replace cp3'],
-  ['cp3', true, expect.stringMatching(/exec cp1 -- .*member update \w+ --peer-urls=https:.*:2380$/)],
+  ['cp3', true, 'quorate up'],
 ])('a member named "%s" that is listed at the client port', (name, hasEtcdData, command) => {
   const url = `https://${findByName(spec.machines, 'cp3')?.address}`;
   const listed = withMembers(healthy, (one) =>

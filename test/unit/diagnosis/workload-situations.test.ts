@@ -115,7 +115,7 @@ describe('deleted RBAC permissions', () => {
   it('are detected for anonymous readiness checks', () => {
     const apiServers = healthy.apiServers.map((server) => ({ ...server, ready: false, status: 403 }));
     expect(commands({ ...healthy, apiServers })).toEqual([
-      ['api-server-trouble', 'quorate machine exec cp1 -- pkill -x kube-apiserver'],
+      ['api-server-trouble', 'quorate machine restart cp1 --component kube-apiserver'],
     ]);
   });
 

@@ -24,7 +24,10 @@ export async function run({ ctx, spec }: Session): Promise<Result> {
 
 function render(members: readonly EtcdMember[], theme: Theme): string {
   const { style } = theme;
-  return renderTable<EtcdMember>(
+  const conflicts = members.flatMap(({ name, conflict }) =>
+    conflict === undefined ? [] : style.red(`${name} is down: ${conflict}; run: quorate diagnose`),
+  );
+  const table = renderTable<EtcdMember>(
     [
       { header: 'MEMBER', value: ({ name }) => name },
       { header: 'ID', value: ({ id }) => id },
@@ -44,4 +47,5 @@ function render(members: readonly EtcdMember[], theme: Theme): string {
     members,
     theme,
   );
+  return [table, ...conflicts].join('\n');
 }

@@ -16,6 +16,7 @@ export const machine: CommandGroup = {
     { name: 'stop', summary: 'shut machines down', load: () => import('./stop.ts') },
     { name: 'kill', summary: 'power off machines without a shutdown', load: () => import('./kill.ts') },
     { name: 'reboot', summary: 'reboot machines in turn, without an outage', load: () => import('./reboot.ts') },
+    { name: 'restart', summary: 'restart one component of the control plane', load: () => import('./restart.ts') },
     { name: 'replace', summary: 'replace a machine that is permanently lost', load: () => import('./replace.ts') },
     { name: 'exec', summary: 'run a command on a machine', load: () => import('./exec.ts') },
     { name: 'shell', summary: 'open a root shell on a machine', load: () => import('./shell.ts') },

@@ -6,7 +6,8 @@ import { pathsOf } from '../../../node/catalogue.ts';
 import { staticPods } from '../../../node/control-plane/static-pods.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
 import { isOurs } from '../../../spec/owners.ts';
-import { inspectWith, type NextStep, onMachine, repairWith } from '../../advice/next-step.ts';
+import { inspectWith, type NextStep, onMachine } from '../../advice/next-step.ts';
+import { restartComponent } from '../../advice/restart.ts';
 import { type Explanation, explainsOn, NEEDS_API_SERVER, NEEDS_MEMBER } from '../../findings/explains.ts';
 import type { SituationRule } from '../../findings/finding.ts';
 import {
@@ -27,11 +28,9 @@ export function manifestCopies({ layout }: MachineFacts): readonly string[] {
   return STATIC_PODS.flatMap((pod) => layout.components[pod]?.copies ?? []);
 }
 
-export function moveCopies(machine: string, paths: readonly string[]): NextStep {
-  return repairWith(
-    onMachine(machine, 'mv', '--backup=numbered', ...paths, '/root/'),
-    'moves the copy away; the kubelet then restarts the pod from the real manifest',
-  );
+/** The kubelet restarts a pod when one of its manifests goes. */
+export function moveCopies(machine: string, pod: StaticPod): NextStep {
+  return restartComponent(machine, pod, 'moves the copy to /root, and restarts the pod from the real manifest');
 }
 
 const manifestOf = ({ layout }: MachineFacts, pod: StaticPod): string =>
@@ -57,7 +56,7 @@ export const overriddenManifests: SituationRule = onEachMachine((input) =>
           ...about,
           title: `${pod} has a second manifest on ${machine.name}`,
           found: [...found, ...differs],
-          ...moveCopies(machine.name, copies),
+          ...moveCopies(machine.name, pod),
         },
       ];
     }
@@ -67,16 +66,13 @@ export const overriddenManifests: SituationRule = onEachMachine((input) =>
         ...about,
         title: `${pod} does not run as its manifest says on ${machine.name}`,
         found: differs,
-        ...repairWith(
-          onMachine(machine.name, 'systemctl', 'restart', 'kubelet'),
-          'makes the kubelet read its manifests again',
-        ),
+        ...restartComponent(machine.name, pod, 'makes the kubelet read the manifest again, and restarts the pod'),
       },
     ];
   }),
 );
 
-function explainsPod(machine: string, pod: StaticPod): readonly Explanation[] {
+export function explainsPod(machine: string, pod: StaticPod): readonly Explanation[] {
   if (pod === 'etcd') return explainsOn([machine], NEEDS_MEMBER);
   if (pod === 'kube-apiserver') return explainsOn([machine], NEEDS_API_SERVER);
   return explainsOn([machine], ['control-plane-pods', 'leases'], pod);

@@ -3,7 +3,8 @@
 import { serverTimeout } from '../../../cluster/admission/admission.ts';
 import { kubectl, patchCommand } from '../../../cluster/admission/admission-fix.ts';
 import { limitRangeIn } from '../../../cluster/admission/limit-ranges.ts';
-import { inspectWith, onMachine, repairWith } from '../../../cluster/advice/next-step.ts';
+import { inspectWith, repairWith } from '../../../cluster/advice/next-step.ts';
+import { restartComponent } from '../../../cluster/advice/restart.ts';
 import { apiFix } from '../../../cluster/health/notes.ts';
 import type { V1SubjectAccessReview } from '../../../cluster/kube/api-types.ts';
 import { unlessMissing } from '../../../cluster/kube/client.ts';
@@ -13,6 +14,7 @@ import type { Observation } from '../../../cluster/observed.ts';
 import { clusterView } from '../../../cluster/view/view.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import type { Kind } from '../../../node/addons/addon.ts';
+import { LOCAL_PATH_NAMESPACE } from '../../../node/addons/local-path/local-path.ts';
 import { nodeTaints } from '../../../node/kubelet/node-labels.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Blame, MissingResource } from '../../reports/blame.ts';
@@ -40,11 +42,12 @@ export async function findCulprit(inquiry: Inquiry, blame: Blame): Found {
       return closedNodes(inquiry.spec, inquiry.observed, blame.name === 'Too many pods');
     case 'limit-range': {
       const { kube, claim } = inquiry;
-      const name = await limitRangeIn(kube, claim.message, claim.subject?.namespace ?? '');
-      return name === undefined ? undefined : namespaceRule(claim, blame.kind, name);
+      const namespace = await refusingNamespace(inquiry);
+      const name = await limitRangeIn(kube, claim.message, namespace);
+      return name === undefined ? undefined : namespaceRule(claim, namespace, blame.kind, name);
     }
     default:
-      return namespaceRule(inquiry.claim, blame.kind, blame.name);
+      return namespaceRule(inquiry.claim, await refusingNamespace(inquiry), blame.kind, blame.name);
   }
 }
 
@@ -89,11 +92,15 @@ async function permissions(
     (_, at) => defaults[at]?.metadata?.annotations?.[AUTOUPDATE] === 'false',
   );
   const thaw = frozen.length > 0 ? [kubectl('annotate', '--overwrite', frozen.join(), role, `${AUTOUPDATE}=true`)] : [];
-  const command = [...thaw, onMachine(server, 'pkill', '-x', 'kube-apiserver')].join(' && ');
+  const restart = restartComponent(
+    server,
+    'kube-apiserver',
+    'restarts one API server, which restores the default roles and bindings',
+  );
   return {
     ...about,
     object: `${defaults[1] ? 'clusterrole' : 'the missing clusterrolebinding'}/${role}`,
-    ...repairWith(command, 'restarts one API server, which restores the default roles and bindings'),
+    ...repairWith([...thaw, restart.command].join(' && '), restart.does),
   };
 }
 
@@ -233,18 +240,27 @@ function closedNodes(spec: ClusterSpec, observed: Observation, isFull: boolean):
   };
 }
 
+/** The provisioner of a claim creates its helper pods in its own namespace. Its events have its pod's name. */
+async function refusingNamespace({ kube, claim: { subject, reporter, message } }: Inquiry): Promise<string> {
+  const own = subject?.namespace ?? subject?.name ?? '';
+  if (!subject?.kind.startsWith('PersistentVolume') || !/\bpods "[^"]+" is forbidden/.test(message)) return own;
+  const [, pod] = reporter.split('_');
+  const { items } = pod ? await kube.list('Pod', { fieldSelector: `metadata.name=${pod}` }) : { items: [] };
+  return items[0]?.metadata?.namespace ?? LOCAL_PATH_NAMESPACE;
+}
+
 /** What a namespace's owner has set. */
 function namespaceRule(
   { subject, message }: Claim,
+  namespace: string,
   kind: 'quota' | 'limit-range' | 'pod-security' | 'finalizer',
   name: string,
 ): Culprit {
-  const namespace = subject?.namespace ?? subject?.name ?? '';
   const show = (object: string, state: string, does: string, ...words: readonly string[]): Culprit => ({
     object,
     state,
     blockers: [object],
-    isOfWorkload: true,
+    isOfWorkload: namespace === (subject?.namespace ?? subject?.name ?? ''),
     ...inspectWith(kubectl('-n', namespace, ...words), does),
   });
   if (kind === 'quota')

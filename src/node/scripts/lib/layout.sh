@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Where a machine's Kubernetes and etcd are: read from processes, or from manifests and units while they are down.
 # $layout has flags, which can hold secrets: never log it.
+. lib/own-processes.sh
 
 # layout_sources ROOT: the input of layout.awk.
 layout_sources() {
@@ -13,7 +14,7 @@ layout_sources() {
       *) continue ;;
     esac
     process=${comm%/comm}
-    [ ! "$process/ns/net" -ef "$1/proc/1/ns/net" ] || printf 'process\t%s\t%s\n' "$program" "${process##*/}"
+    ! is_own_process "$program" "${process##*/}" "$1" || printf 'process\t%s\t%s\n' "$program" "${process##*/}"
   done 2>/dev/null
   for unit in kubelet etcd etcd-member; do
     for place in /lib /usr/lib /usr/local/lib /etc; do

@@ -1,8 +1,9 @@
+. lib/own-processes.sh
+
 # stop_program NAME SECONDS: sends SIGTERM, and SIGKILL after a timeout plus SECONDS. Prints `stopped` once the
 # processes have exited, and nothing if none ran. It ignores a successor that the kubelet starts meanwhile.
 stop_program() {
-  # Workload processes may have the same names, but run in another network namespace.
-  pids=$(pgrep -x "$1" --ns 1 --nslist net) || return 0
+  pids=$(own_pids "$1") && [ -n "$pids" ] || return 0
   for signal in TERM KILL; do
     # shellcheck disable=SC2086 # a list
     kill -$signal $pids 2>/dev/null || true

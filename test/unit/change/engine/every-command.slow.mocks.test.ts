@@ -1,4 +1,5 @@
 // No step needs what its own run has stopped: in each layout, each command finishes, or refuses before any change.
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,7 @@ import type { OpenBackup } from '../../../../src/backup/open-backup.ts';
 import type { CommandNode } from '../../../../src/cli/command.ts';
 import { COMMANDS } from '../../../../src/cli/commands/index.ts';
 import { MANIFESTS_DIR, REWIND_MARK_PATH } from '../../../../src/node/paths.ts';
+import { SA_KEY_PATH } from '../../../../src/pki/names.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { backupOf } from '../../../helpers/simulated-cluster/backup.ts';
 import { type ClusterState, SimulatedCluster } from '../../../helpers/simulated-cluster/cluster.ts';
@@ -197,6 +199,8 @@ describe.each(Object.keys(LAYOUTS) as Layout[])('%s', (layout) => {
       const outages = recordOutages(cluster);
       const outcome = [expect.stringMatching(row.crashes ? /^ROLLED_BACK: / : /^finished$/), stopped];
       expect([await quorate(line), notServing(cluster)]).toEqual(outcome);
+      expect(cluster.host('cp1').read(SA_KEY_PATH)).not.toBe('another');
+      expect(JSON.stringify(cluster.etcd.state.members)).not.toContain('127.0.0.1');
 
       // The operator is killed instead, and runs the same command later.
       for (const { state, yaml, atMs } of row.isKilled || row.crashes ? outages : []) {

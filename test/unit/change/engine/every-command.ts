@@ -1,7 +1,9 @@
 // The layouts and the commands of every-command.slow.mocks.test.ts.
+
 import type { ErrorCode } from '../../../../src/core/error-codes.ts';
 import { HARDWARE_METRICS, REPORT_CONSTANTS } from '../../../../src/node/facts/hardware-report.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST, HARDWARE_REPORT_PATH } from '../../../../src/node/paths.ts';
+import { SA_KEY_PATH } from '../../../../src/pki/names.ts';
 import type { SimulatedCluster } from '../../../helpers/simulated-cluster/cluster.ts';
 import { PREVIOUS_MINOR, VERSION } from '../../../support/versions.ts';
 
@@ -91,6 +93,14 @@ function loseMajority({ hosts, etcd }: SimulatedCluster): void {
   }
 }
 
+function replaceKey(cluster: SimulatedCluster): void {
+  cluster.host('cp1').write(SA_KEY_PATH, 'another');
+}
+
+function changePeerUrl({ etcd }: SimulatedCluster): void {
+  for (const member of etcd.state.members.slice(-1)) member.peerUrl = 'http://127.0.0.1:2380';
+}
+
 function hangDisk(cluster: SimulatedCluster): void {
   const { state, timestamp } = HARDWARE_METRICS;
   const report = `node_time_seconds 1\n${timestamp} 1\n${state}{path="/var/lib"} ${REPORT_CONSTANTS.DISK_HUNG}\n`;
@@ -173,6 +183,10 @@ export const ROWS: readonly Row[] = [
     only: ['single', 'adoptedOne'],
   },
   { line: `upgrade --to ${VERSION}`, with: 'an etcd that crashes', crashes: 'etcd:3.7', only: ['single'] },
+  { line: 'up', with: 'another sa.key on cp1', before: replaceKey, only: ['three', 'adoptedThree'], isKilled: true },
+  { line: 'up', with: 'a wrong peer URL', before: changePeerUrl, only: ['three', 'adoptedThree'] },
+  { line: 'machine restart cp1 --component kube-apiserver' },
+  { line: 'machine restart cp1 --component etcd', only: ['single', 'three', 'adoptedThree'] },
   { line: 'machine reboot' },
   { line: 'machine reboot cp1 --upgrade-packages' },
   { line: 'machine reboot cp1 --repair', isKilled: true },

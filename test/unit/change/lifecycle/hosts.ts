@@ -210,7 +210,7 @@ export class World {
     const [label, first = '', second = ''] = argv[0] === 'sh' ? argv.slice(3) : argv;
     const change = (what: string, work: (host: Host) => unknown) => void this.change(ctx, name, what, work);
     const { api, saved } = this.host(name);
-    if (label === 'pgrep') return second === 'kube-apiserver' && api === 'running' ? '7' : '';
+    if (label === 'own-pids') return first === 'kube-apiserver' && api === 'running' ? '7' : '';
     if (label === 'keep' || label === 'save') {
       if (saved === undefined || label === 'save')
         change('save', (host) => Object.assign(host, { saved: { ...softwareOf(host), state: first } }));

@@ -30,7 +30,7 @@ const flagged = (value: string) => ({ apiServer: { extraArgs: { 'shutdown-delay-
 function toolsFor(spec: ClusterSpec, server: (log: readonly string[]) => string, failed?: string) {
   const recorded = recordingTools(spec, (argv) => {
     if (argv[3] === 'running-api-server') return server(recorded.log);
-    return argv[0] === 'pgrep' ? (server(recorded.log).split(' ')[0] ?? '') : '';
+    return argv[3] === 'own-pids' ? (server(recorded.log).split(' ')[0] ?? '') : '';
   });
   const probe = async () => (failed === undefined ? { ready: true } : { ready: false, failedChecks: [failed] });
   return { log: recorded.log, tools: { ...recorded.tools, probe } satisfies Toolbox };

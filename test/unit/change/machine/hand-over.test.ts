@@ -65,8 +65,8 @@ describe('the lease of a controller-manager', () => {
 describe('a kubelet that restarts', () => {
   async function order(before: ClusterSpec, spec: ClusterSpec): Promise<readonly string[]> {
     const input = fileGroupInput(spec, await healthyCluster(before), machineOf(spec, 'cp1')) ?? expect.fail('cp1');
-    const { tools, log } = recordingTools(spec, ([program]): string =>
-      program === 'pgrep' && !log.includes(`cp1: rm -f ${API_SERVER_MANIFEST}`) ? '7' : '',
+    const { tools, log } = recordingTools(spec, (argv): string =>
+      argv[3] === 'own-pids' && !log.includes(`cp1: rm -f ${API_SERVER_MANIFEST}`) ? '7' : '',
     );
     await applyChange(ctx, tools, input, { ...(machineChange(input) ?? expect.fail('a change')), binaries: [] });
     const marks = /stop kubelet|stop-program etcd(?= 0$)|(?<=write .*)(etcd|kube-apiserver)\.yaml$|units \w+ kubelet/;

@@ -148,11 +148,12 @@ describe('the plan', () => {
     expect(steps(observed)).toMatchObject([{ id: 'cp1/certificates', title: 'issue 1 certificate (apiserver)' }]);
   });
 
-  it('refuses to choose between two different authorities', () => {
+  it('refuses to choose between CAs without a majority', () => {
     const path = '/etc/kubernetes/pki/ca.crt';
-    const observed = withFacts('cp2', ({ files }) => ({
-      files: { ...files, [path]: { sha256: 'another', mode: 0o644, mtimeMs: 0 } },
-    }));
+    const odd = (name: string) =>
+      withFacts(name, ({ files }) => ({ files: { ...files, [path]: { sha256: name, mode: 0o644, mtimeMs: 0 } } }));
+    const { cp1: _same, ...others } = odd('cp2').machines;
+    const observed = { ...odd('cp1'), machines: { ...odd('cp1').machines, ...others } };
     expect(() => steps(observed)).toThrowError(expect.objectContaining({ code: 'PKI_CONFLICT' }));
   });
 

@@ -108,7 +108,7 @@ it.each([
   ['a full volume of a pod', startOf('space'), '100% 1% /var/lib/kubelet/pods/1/volumes/a\n'],
   ['a disk of its own', startOf('mounts'), '1 1 7:0 / /var/lib/etcd rw,noexec - ext4 /dev/loop0 rw\n'],
   ['a rule that accepts', startOf('nftables'), table('site', 'tcp dport 22 accept comment "never drop this"')],
-  ['a suspended editor', startOf('processes'), 'T vim\n'],
+  ['a suspended editor', startOf('processes'), 'T 812 vim\n'],
   ['a higher limit', /(?<=pid_max = )\d+/, '99999999'],
 ])('%s is no hazard', (_what, from, to) => {
   for (const name of ['w1', 'cp2']) expect(hazardsWith(edited(name, from, to))).toEqual([]);

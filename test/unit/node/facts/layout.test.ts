@@ -17,6 +17,8 @@ interface Process {
   readonly environment?: readonly string[];
   readonly unit?: string;
   readonly hasOwnNetwork?: true;
+  /** It runs in no container. */
+  readonly isOnHost?: true;
   /** The machine's directory by the container's. */
   readonly mounts?: Readonly<Record<string, string>>;
 }
@@ -31,12 +33,15 @@ function inTree(files: Readonly<Record<string, string>>, processes: readonly Pro
   };
   const base = { '/proc/sys/kernel/hostname': 'CP1.example.com\n', '/proc/1/ns/net': '', '/proc/1/comm': 'systemd\n' };
   for (const [path, text] of Object.entries({ ...base, ...files })) writeFileSync(place(path), text);
-  for (const [index, { argv, environment = [], unit, hasOwnNetwork, mounts = {} }] of processes.entries()) {
+  symlinkSync(root, place('/proc/1/root'));
+  mkdirSync(`${root}/run/systemd/system`, { recursive: true });
+  for (const [index, { argv, environment = [], unit, hasOwnNetwork, isOnHost, mounts = {} }] of processes.entries()) {
     const at = (name: string) => place(`/proc/${100 + index}/${name}`);
     writeFileSync(at('comm'), `${argv[0]?.split('/').at(-1)?.slice(0, 15)}\n`);
     writeFileSync(at('cmdline'), `${argv.join('\0')}\0`);
     writeFileSync(at('environ'), environment.join('\0'));
     writeFileSync(at('cgroup'), unit ? `0::/system.slice/${unit}\n` : '0::/kubepods/burstable/pod1/2\n');
+    if (isOnHost) symlinkSync(root, at('root'));
     if (!hasOwnNetwork) symlinkSync(`${root}/proc/1/ns/net`, at('ns/net'));
     for (const [inside, outside] of Object.entries(mounts)) symlinkSync(root + outside, at(`root${inside}`));
   }
@@ -164,6 +169,20 @@ describe('the layout of a host of kubeadm', () => {
       differingFlags: expect.arrayContaining(['--x-token']),
     });
     expect(JSON.stringify(layout)).not.toContain('hunter2');
+  });
+
+  it("does not take the host's own etcd or another kubelet for the cluster's", () => {
+    const files = {
+      ...KUBEADM,
+      '/etc/kubernetes/manifests/etcd.yaml': manifest('etcd', ETCD_FLAGS),
+      '/var/lib/etcd/x': '',
+    };
+    const { components, member } = discover(files, [
+      { argv: ['etcd', '--initial-advertise-peer-urls=http://127.0.0.1:2380'], unit: 'etcd.service', isOnHost: true },
+      { argv: ['kubelet'], unit: 'snap.microk8s.service', isOnHost: true },
+    ]);
+    expect([components.etcd?.pid, components.kubelet?.pid]).toEqual([undefined, undefined]);
+    expect(member?.peerUrls).toEqual(['https://10.0.1.11:12380']);
   });
 
   it("does not take a workload's etcd for the member", () => {

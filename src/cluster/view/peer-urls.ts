@@ -1,0 +1,52 @@
+// Members that etcd's list has at a wrong peer URL. The right one follows from cluster.yaml and the other members. Pure.
+
+import { peerURL } from '../../node/control-plane/etcd.ts';
+import { hasLevel, isOurs, ownerOf } from '../../spec/owners.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import type { Observation } from '../observed.ts';
+import { findMove } from './moved-hosts.ts';
+import { clusterView, type MemberView } from './view.ts';
+
+export interface WrongPeerUrl {
+  readonly machine: MachineSpec;
+  readonly member: MemberView;
+  /** Absent if only the machine itself says that the list is wrong. */
+  readonly wanted?: string;
+}
+
+export function wrongPeerUrls(spec: ClusterSpec, observed: Observation): readonly WrongPeerUrl[] {
+  const view = clusterView(spec, observed);
+  if (view.leader === undefined || findMove(spec, observed) !== undefined) return [];
+  return etcdMachines(spec).flatMap((machine): WrongPeerUrl[] => {
+    const { facts, member } = view.machine(machine.name);
+    if (facts === undefined || member?.machine?.name !== machine.name || member.isLearner) return [];
+    if (isOurs(spec, 'etcd'))
+      return member.peerURLs.includes(peerURL(machine)) ? [] : [{ machine, member, wanted: peerURL(machine) }];
+    const own = facts.layout.member?.peerUrls ?? [];
+    if (own.length === 0 || member.peerURLs.some((url) => own.includes(url))) return [];
+    // A working member may be listed under another name of its host.
+    if (member.isUp && member.peerURLs.some((url) => own.some((one) => withHost(one, '') === withHost(url, ''))))
+      return [];
+    const wanted = urlLikeOthers(view.members, member, machine);
+    if (wanted !== undefined && member.peerURLs.includes(wanted)) return [];
+    return [{ machine, member, ...(wanted !== undefined && own.includes(wanted) && { wanted }) }];
+  });
+}
+
+/** Those that `up` corrects. A member that has never started is replaced instead. */
+export function isCorrectedByUp(spec: ClusterSpec, wrong: WrongPeerUrl): wrong is Required<WrongPeerUrl> {
+  const mayChange = hasLevel(spec, 'manage') && ownerOf(spec, 'etcd') !== 'owner';
+  return mayChange && wrong.wanted !== undefined && wrong.member.hasName;
+}
+
+const withHost = (url: string, host: string): string => url.replace(/\/\/.*:/, `//${host}:`);
+
+/** Only if all working members use their address of cluster.yaml, with the same scheme and port. */
+function urlLikeOthers(members: readonly MemberView[], odd: MemberView, { address }: MachineSpec): string | undefined {
+  const urls = members
+    .filter(({ id, isUp }) => isUp && id !== odd.id)
+    .map(({ peerURLs: [url = ''], machine }) =>
+      machine && url === withHost(url, machine.address) ? withHost(url, address) : undefined,
+    );
+  return new Set(urls).size === 1 ? urls[0] : undefined;
+}

@@ -1,0 +1,51 @@
+// Faults of one control plane that a repair must not believe. Each ends with the command that `diagnose` prints.
+import { expect, it, onTestFinished } from 'vitest';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
+import { ADDRESSES, CLUSTER_FILE, mustOnMachine, quorate } from '../support/cli.ts';
+import { takeWayOut, untilSituation } from '../support/faults/recover.ts';
+
+useSharedCluster();
+
+const run = async (...args: readonly string[]) => {
+  const { exitCode, stdout, stderr } = await quorate([...args, '-f', CLUSTER_FILE]);
+  return { exitCode, text: stdout + stderr };
+};
+
+const members = async () => JSON.parse((await run('etcd', 'members', '-o', 'json')).text).members;
+
+it("the host's own etcd on port 2379 is named as foreign, and the member returns unchanged", async () => {
+  const before = await members();
+  onTestFinished(async () => {
+    await mustOnMachine(
+      'cp3',
+      'systemctl stop etcd; rm -rf /run/systemd/system/etcd.service /opt/etcd; systemctl daemon-reload',
+    );
+  });
+  await mustOnMachine(
+    'cp3',
+    `set -e; mkdir /opt/etcd; cp /proc/$(pgrep -x etcd)/exe /opt/etcd/etcd
+printf '[Service]\\nWorkingDirectory=/opt/etcd\\nExecStart=/opt/etcd/etcd\\nRestart=always\\n' > /run/systemd/system/etcd.service
+systemctl daemon-reload; systemctl stop kubelet; pkill -KILL -x etcd; while pgrep -x etcd; do sleep 0.2; done
+systemctl start etcd; until ss -Hltn | grep -q :2379; do sleep 0.2; done; systemctl start kubelet`,
+  );
+  const named = 'a foreign etcd (etcd.service) holds port 2379';
+  const situation = await untilSituation('node-broken', `${named} on cp3`);
+  expect((await run('etcd', 'members')).text).toContain(named);
+  for (const line of ['up', 'etcd member replace cp3', 'machine restart cp1 --component etcd'])
+    expect(await run(...line.split(' '), '--yes')).toEqual({ exitCode: 3, text: expect.stringContaining(named) });
+  await takeWayOut(situation);
+  await expectHealthy();
+  expect(await members()).toEqual(before);
+});
+
+it('up corrects a peer URL from cluster.yaml, and a key from the majority', async () => {
+  const before = await members();
+  const sum = (name: string) => mustOnMachine(name, 'sha256sum < /etc/kubernetes/pki/sa.key');
+  await mustOnMachine('cp2', `etcdctl member update ${before[2].id} --peer-urls=http://${ADDRESSES.cp3}:2390`);
+  await mustOnMachine('cp1', 'openssl ecparam -genkey -name prime256v1 -noout -out /etc/kubernetes/pki/sa.key');
+  expect(await sum('cp1')).not.toBe(await sum('cp2'));
+  await untilSituation('machines-disagree', 'the etcd member of cp3 has a wrong peer URL');
+  await takeWayOut(await untilSituation('machines-disagree', 'cp1 has other keys'));
+  expect([await members(), await sum('cp1')]).toEqual([before, await sum('cp2')]);
+  await mustOnMachine('cp1', 'rm /etc/kubernetes/pki/sa.key.*.old');
+});
