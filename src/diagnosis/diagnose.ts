@@ -1,19 +1,14 @@
 // The whole diagnosis of a cluster, for `quorate diagnose` and stalled waits.
 
 import { BUCKET, listArchives } from '../backup-archive/store.ts';
-import type { DriverOptions } from '../change/open/open-fleet.ts';
-import { openFleet } from '../change/open/open-fleet.ts';
-import { isOverdue, nameOf } from '../cluster/addons/checks/check.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import type { NextStep } from '../cluster/advice/next-step.ts';
-import type { CheckedCondition, ConditionProblem } from '../cluster/findings/condition.ts';
-import { evaluate, findProblems } from '../cluster/findings/condition.ts';
+import { type CheckedCondition, findProblems } from '../cluster/findings/condition.ts';
 import type { Situation } from '../cluster/findings/finding.ts';
-import { machinesOf } from '../cluster/findings/finding.ts';
-import type { Note } from '../cluster/findings/notes.ts';
-import { reportedClaims } from '../cluster/health/addon-checks.ts';
+import { type ConditionProblem, type Note, type PublishedSituation, publish } from '../cluster/findings/views.ts';
+import { totalLoss } from '../cluster/health/etcd/quorum.ts';
+import { unfinishedRun } from '../cluster/health/etcd/rewinds.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
-import { displacedNetworkNotes, podRetryNotes } from '../cluster/health/network/chained-plugins.ts';
-import { healthNotes } from '../cluster/health/notes.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { refuseForeignCluster } from '../cluster/machines/foreign.ts';
 import { probeLinks } from '../cluster/machines/links.ts';
@@ -22,14 +17,12 @@ import type { InspectionProgress } from '../cluster/observe/progress.ts';
 import type { Observation } from '../cluster/observed.ts';
 import { withoutRewindMarks } from '../cluster/view/unfinished-rewind.ts';
 import { clusterView } from '../cluster/view/view.ts';
-import { pendingClaimNotes } from '../cluster/volumes/pending-claims.ts';
 import { withStrandedVolumes } from '../cluster/volumes/stranded-volumes.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { isPresent } from '../core/reading.ts';
 import { sharing } from '../core/sharing.ts';
-import type { Stages } from '../core/stages.ts';
-import { withStages } from '../core/stages.ts';
+import { type Stages, withStages } from '../core/stages.ts';
 import { count } from '../core/terminal/format.ts';
 import { abbreviateNames, firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
@@ -37,17 +30,14 @@ import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { nextLook } from './advice/next-look.ts';
 import type { SuspectReport } from './advice/suspects.ts';
-import { withoutRebootNotes } from './causes/unfinished-runs.ts';
+import type { MachineExamination } from './examination.ts';
 import { gatherAll } from './gather/gather.ts';
 import { judge } from './judge.ts';
-import { hazardNotes } from './peers/notes.ts';
-import type { RecentEvent } from './reports/history.ts';
-import { recentEvents } from './reports/history.ts';
-import type { MachineExamination } from './rules/examination.ts';
-import { totalLoss, unfinishedRun } from './rules/quorum-situations.ts';
+import { type RecentEvent, recentEvents } from './reports/history.ts';
 
 export interface Diagnosis extends MachineExamination {
   readonly cluster: string;
+  readonly situations: readonly PublishedSituation[];
   /** Failed health conditions, whether a situation explains them or not. */
   readonly problems: readonly CheckedCondition[];
   /** The problems of those conditions that no situation explains. */
@@ -56,7 +46,7 @@ export interface Diagnosis extends MachineExamination {
   readonly undecided?: readonly CheckedCondition[];
   /** Broken machines for which no repair is known. */
   readonly suspects?: readonly SuspectReport[];
-  /** Hazardous differences between healthy machines, then the notes of `quorate health`. */
+  /** Those of `quorate health`, and hazardous differences between healthy machines. */
   readonly notes?: readonly Note[];
   /** For the first unexplained problem: the command that shows most. */
   readonly next?: NextStep;
@@ -112,25 +102,20 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   if (clusterView(spec, observed).life === 'new')
     return {
       cluster: spec.name,
-      situations: [unfinishedRun(spec, observed)[0] ?? (await lostCluster(ctx, fleet))],
+      situations: [publish(unfinishedRun(spec, observed)[0] ?? (await lostCluster(ctx, fleet)))],
       checks: [],
       problems: [],
       unexplained: [],
     };
-  const conditions = evaluate(HEALTH_CONDITIONS, spec, observed);
+  stages.begin('paths, logs and host settings are examined');
+  const evidence = await gatherAll(ctx, fleet, observed);
+  const { reports } = evidence;
+  const { conditions, situations, checks, unexplained, suspects, notes } = judge(spec, {
+    ...evidence,
+    isOfRun: options.isOfRun,
+  });
   const problems = conditions.filter(({ state }) => state === 'failed');
   const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
-  stages.begin('paths, logs and host settings are examined');
-  const [evidence, notes, displaced, retries] = await Promise.all([
-    gatherAll(ctx, fleet, observed),
-    notesWithClaims(ctx, fleet, observed),
-    displacedNetworkNotes(ctx, fleet, observed),
-    podRetryNotes(ctx, fleet, observed),
-  ]);
-  const judgement = judge(spec, { ...evidence, isOfRun: options.isOfRun });
-  const { situations, checks, unexplained, suspects } = judgement;
-  const { reports } = evidence;
-  const hazards = await hazardNotes(ctx, fleet, observed, evidence.healthy, situations.flatMap(machinesOf));
   return {
     cluster: spec.name,
     situations,
@@ -139,7 +124,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     unexplained,
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(suspects.length === 0 ? {} : { suspects }),
-    notes: withoutRebootNotes(evidence.reboots, [...judgement.notes, ...hazards, ...notes, ...displaced, ...retries]),
+    notes: await withWaitingPods(ctx, fleet, observed, notes),
     ...(unexplained[0] && { next: nextLook(spec, observed, unexplained[0]) }),
     recent: recentEvents(observed, reports),
     ...(reports.failingApplications.length > 0 && { failingApplications: reports.failingApplications }),
@@ -147,20 +132,21 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   };
 }
 
-async function notesWithClaims(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
-  const notes = healthNotes(fleet.spec, observed);
+async function withWaitingPods(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  notes: readonly Note[],
+): Promise<readonly Note[]> {
   if (!isPresent(observed.kube)) return notes;
-  const reported = new Set(reportedClaims(observed));
   try {
-    const kube = await connectKube(ctx, fleet);
-    const pending = await pendingClaimNotes(
-      kube,
-      (one) => isOverdue(observed, one.metadata?.creationTimestamp) && !reported.has(nameOf(one)),
-    );
-    return [...(await withStrandedVolumes(kube, notes)), ...pending];
+    return await withStrandedVolumes(await connectKube(ctx, fleet), notes);
   } catch (error) {
     throwIfAborted(ctx);
-    ctx.emit('warning', { text: `claims were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
+    ctx.emit('warning', {
+      text: `attached volumes were not checked: ${firstLine(messageOf(error))}`,
+      isLeftUndone: true,
+    });
     return notes;
   }
 }
@@ -188,7 +174,6 @@ function noCluster({ name }: ClusterSpec): Situation {
     id: 'no-cluster',
     title: `cluster ${name} does not exist`,
     found: ['no machine is part of a cluster'],
-    explains: [],
     kind: 'repair',
     does: 'creates a new, empty cluster; to restore an earlier cluster: quorate restore FILE',
     command: 'quorate up',

@@ -1,7 +1,7 @@
 // All that a diagnosis is made from. Commands differ only in how much of it they gather.
 
 import type { RebootProgress } from '../change/power/reboot/reboot-progress.ts';
-import type { Situation } from '../cluster/findings/finding.ts';
+import type { Finding, Situation } from '../cluster/findings/finding.ts';
 import type { PathFault } from '../cluster/network/path-faults.ts';
 import type { Observation } from '../cluster/observed.ts';
 import type { LogSource } from '../machines/last-error.ts';
@@ -13,6 +13,8 @@ export interface Evidence {
   readonly observed: Observation;
   readonly probes?: Probes;
   readonly reports?: Reports;
+  /** Of checks that send requests of their own, and that no other finding depends on. */
+  readonly found?: readonly Finding[];
   readonly reboots?: RebootProgress;
   readonly logs?: Logs;
   /** A repair is advised only with these, because a setting of the host can be the cause of any symptom. */

@@ -1,11 +1,11 @@
 // The one place where a finding becomes the consequence of another, and gets its rank. causes/ declares what follows.
 
-import type { Finding, Situation } from '../cluster/findings/finding.ts';
+import type { Situation } from '../cluster/findings/finding.ts';
 
 export interface Cause {
   readonly finding: Situation;
   /** Listed as its consequences. It accounts for their problems. */
-  readonly symptoms?: readonly Finding[];
+  readonly symptoms?: readonly Situation[];
   /** Findings that it says better. They are dropped. */
   readonly replaces?: readonly Situation[];
   /** It ranks before the first such finding. Otherwise it keeps its rank or that of what it replaces, or comes last. */
@@ -31,7 +31,7 @@ export function foldInTurn(situations: readonly Situation[], rules: readonly Cau
   return rules.reduce((all, causesIn) => fold(all, causesIn(all)), situations);
 }
 
-export function titlesOf(symptoms: readonly Finding[]): readonly string[] {
+export function titlesOf(symptoms: readonly Situation[]): readonly string[] {
   return symptoms.flatMap(({ title, isEvidence, consequences = [] }) => [
     ...(isEvidence ? [] : [title]),
     ...consequences,
@@ -40,6 +40,6 @@ export function titlesOf(symptoms: readonly Finding[]): readonly string[] {
 
 function withConsequences({ finding, symptoms = [] }: Cause): Situation {
   const consequences = [...new Set([...(finding.consequences ?? []), ...titlesOf(symptoms)])];
-  const explains = [finding, ...symptoms].flatMap((one) => one.explains);
-  return { ...finding, explains, ...(consequences.length > 0 && { consequences }) };
+  const covers = [...(finding.covers ?? []), ...symptoms];
+  return { ...finding, covers, ...(consequences.length > 0 && { consequences }) };
 }

@@ -1,39 +1,108 @@
 // The diagnosis of every command. Pure.
 
-import type { ConditionProblem } from '../cluster/findings/condition.ts';
-import type { Situation, SituationId } from '../cluster/findings/finding.ts';
-import { machinesOf } from '../cluster/findings/finding.ts';
-import type { Note } from '../cluster/findings/notes.ts';
+import { type CheckedCondition, evaluate, runChecks } from '../cluster/findings/condition.ts';
+import {
+  type Finding,
+  failing,
+  machinesOf,
+  type Severity,
+  type Situation,
+  type SituationId,
+  severityOf,
+} from '../cluster/findings/finding.ts';
+import {
+  bySeverity,
+  type ConditionProblem,
+  isSituation,
+  type Note,
+  notesIn,
+  type PublishedSituation,
+  publish,
+} from '../cluster/findings/views.ts';
+import { CHECKS, HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { withLastErrors } from './advice/last-errors.ts';
 import { withAdvice } from './advice/node-faults.ts';
 import type { SuspectReport } from './advice/suspects.ts';
 import { expiredCauses } from './causes/layers.ts';
-import { withUnfinishedRuns } from './causes/unfinished-runs.ts';
+import { withoutRebootNotes, withUnfinishedRuns } from './causes/unfinished-runs.ts';
 import type { Evidence } from './evidence.ts';
-import type { CauseRule } from './fold.ts';
-import { foldInTurn } from './fold.ts';
+import { evaluateExamination, type MachineExamination } from './examination.ts';
+import { type CauseRule, foldInTurn } from './fold.ts';
 import { complaintCauses, workloadNotes } from './reports/complaints.ts';
 import { disagreements } from './reports/disagreements.ts';
 import { killNotes, sharedFailures } from './reports/history.ts';
 import { limitCauses, limitNotes } from './reports/limits.ts';
 import { fullDatabaseCauses } from './reports/stored-kinds.ts';
-import type { MachineExamination } from './rules/examination.ts';
-import { evaluateExamination } from './rules/examination.ts';
-import { situationsOf } from './rules/situations.ts';
+import { workloadsServed } from './reports/workloads.ts';
+import { situationsOf } from './situations.ts';
 import { remainingProblems, unexplainedProblems } from './unexplained.ts';
 
+/** `findings` is the result. Conditions, situations, problems and notes are views of it. */
 export interface Judgement extends MachineExamination {
-  /** The problems of failed health conditions that no situation explains. */
+  readonly situations: readonly PublishedSituation[];
+  /** The most urgent first. What follows from another finding is folded into that one. */
+  readonly findings: readonly Finding[];
+  /** The severity of the first finding. unknown: there is no fault, but a condition could not be decided. */
+  readonly verdict: Severity | 'unknown' | 'clear';
+  readonly conditions: readonly CheckedCondition[];
+  /** The faults that fail a condition, and that no situation explains. */
   readonly unexplained: readonly ConditionProblem[];
+  readonly notes: readonly Note[];
   /** Broken machines for which no repair is known. */
   readonly suspects: readonly SuspectReport[];
-  /** Blocked workloads, and limits that are close. */
-  readonly notes: readonly Note[];
 }
 
+type Faults = MachineExamination & Pick<Judgement, 'unexplained' | 'suspects'>;
+
 export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
-  const { observed, reports, reboots, comparisons, isOfRun } = evidence;
+  const { situations, checks, unexplained, suspects } = faultsIn(spec, evidence);
+  const bare = unexplained.map(({ condition, text, machines }) => failing(condition, text, machines));
+  // No other fault waits for a backup.
+  const isLast = ({ id }: Finding) => id === 'backups-failing';
+  const findings = bySeverity([
+    ...situations.filter((one) => !isLast(one)),
+    ...bare,
+    ...situations.filter(isLast),
+    ...milderIn(spec, evidence, situations),
+  ]);
+  const conditions = [...evaluate(HEALTH_CONDITIONS, spec, evidence.observed), workloadsServed(evidence)];
+  return {
+    findings,
+    verdict: verdictOf(findings, conditions),
+    conditions,
+    situations: findings.filter(isSituation).map(publish),
+    unexplained,
+    notes: notesIn(findings),
+    checks,
+    suspects,
+  };
+}
+
+function verdictOf([first]: readonly Finding[], conditions: readonly CheckedCondition[]): Judgement['verdict'] {
+  const worst = first === undefined ? 'clear' : severityOf(first);
+  if (worst === 'fault' || conditions.some(({ state }) => state === 'failed')) return 'fault';
+  return conditions.some(({ unchecked }) => unchecked) ? 'unknown' : worst;
+}
+
+function milderIn(spec: ClusterSpec, evidence: Evidence, situations: readonly Situation[]): readonly Finding[] {
+  const { observed, reports, reboots = new Map(), found = [] } = evidence;
+  const reported = reports && [
+    ...workloadNotes(observed, reports),
+    ...(reports.claims ?? []).filter((one) => !isSituation(one)),
+    ...limitNotes(spec, observed, reports),
+  ];
+  const kills = reports ? killNotes(spec, observed, reports, situations) : [];
+  return withoutRebootNotes(reboots, [
+    ...(reported ?? []),
+    ...found,
+    ...runChecks(CHECKS, spec, observed).filter((one) => severityOf(one) !== 'fault'),
+    ...kills,
+  ]);
+}
+
+function faultsIn(spec: ClusterSpec, evidence: Evidence): Faults {
+  const { observed, reboots, comparisons, isOfRun } = evidence;
   const found = symptomsIn(spec, evidence);
   const advised = comparisons
     ? withAdvice(spec, observed, { ...found, suspects: comparisons.suspects }, comparisons.hosts)
@@ -56,13 +125,6 @@ export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
     suspects: advised.suspects
       .filter(({ machine }) => !busy.includes(machine))
       .map((one) => (isAlone(one.machine) ? one : { ...one, lastResorts: [] })),
-    notes: reports
-      ? [
-          ...killNotes(spec, observed, reports, situations),
-          ...limitNotes(spec, observed, reports),
-          ...workloadNotes(observed, reports),
-        ]
-      : [],
   };
 }
 
@@ -85,6 +147,7 @@ function withReports(
     (all) => fullDatabaseCauses(reports?.stored, all),
     (all) => (reports ? limitCauses(spec, observed, reports, all) : []),
     (all) => (reports ? complaintCauses(observed, reports, all) : []),
+    () => (reports?.claims ?? []).filter(isSituation).map((finding) => ({ finding })),
     (all) => sharedFailures(spec, observed, reports, all),
   ];
   return foldInTurn(situations, causes);
@@ -95,12 +158,12 @@ export function mayFindMore({ situations, unexplained }: Pick<Judgement, 'situat
   return unexplained.length > 0 || situations.some(({ kind }) => kind === 'inspect');
 }
 
-function symptomsIn(spec: ClusterSpec, { observed, probes, logs }: Evidence): Judgement {
+function symptomsIn(spec: ClusterSpec, { observed, probes, logs }: Evidence): Faults {
   const examined = probes
     ? evaluateExamination(spec, { ...observed, damagedMembers: probes.damagedMembers }, probes.probed, probes.faults)
     : { situations: situationsOf(spec, observed), checks: [] };
   const found = [...examined.situations, ...(probes?.volumes ?? [])];
   const situations = logs ? withLastErrors(spec, observed, found, logs) : found;
   const unexplained = unexplainedProblems(spec, observed, situations);
-  return { situations, checks: examined.checks, unexplained, suspects: [], notes: [] };
+  return { situations, checks: examined.checks, unexplained, suspects: [] };
 }

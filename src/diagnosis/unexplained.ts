@@ -1,8 +1,8 @@
 // The problems that no situation explains. Pure.
 
-import { type ConditionProblem, findProblems } from '../cluster/findings/condition.ts';
-import type { Explanation } from '../cluster/findings/explains.ts';
+import { findProblems } from '../cluster/findings/condition.ts';
 import type { Situation } from '../cluster/findings/finding.ts';
+import { type ConditionProblem, type Explanation, explanationsOf } from '../cluster/findings/views.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import type { Observation } from '../cluster/observed.ts';
 import type { ClusterSpec } from '../spec/types.ts';
@@ -23,7 +23,7 @@ export function remainingProblems(
   problems: readonly ConditionProblem[],
   situations: readonly Situation[],
 ): readonly ConditionProblem[] {
-  const explanations = situations.flatMap(({ explains }) => explains);
+  const explanations = situations.flatMap(explanationsOf);
   return problems.flatMap((one) => remainderOf(one, explanations) ?? []);
 }
 

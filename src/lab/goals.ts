@@ -6,6 +6,7 @@ import {
   failed,
   notApplicable,
   ok,
+  resultOf,
 } from '../cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
@@ -39,10 +40,10 @@ export const CLUSTER_CONDITIONS: readonly Condition[] = HEALTH_CONDITIONS.filter
 );
 
 /** All machines are part of the cluster, and clients reach it. */
-export const HEALTHY_CLUSTER_GOALS: readonly Goal[] = CLUSTER_CONDITIONS.map(({ id, title, check }) => ({
-  id,
-  title,
-  check: ({ spec, observed }) => check(spec, observed),
+export const HEALTHY_CLUSTER_GOALS: readonly Goal[] = CLUSTER_CONDITIONS.map((condition) => ({
+  id: condition.id,
+  title: condition.title,
+  check: ({ spec, observed }) => resultOf(condition, spec, observed),
 }));
 
 /** A ConfigMap in the namespace default. Its UID shows that the cluster still has its data. */

@@ -76,7 +76,7 @@ async function outlastAll(inspection: Inspection, outages: readonly Outage[]): P
   const { ctx, fleet } = inspection;
   // Read the kubeconfig first: the machine that has it may be the one that fails.
   const kubeconfig = await readOperatorKubeconfig(ctx, fleet);
-  let last = ok('');
+  let last: ConditionResult = ok('');
   for (const outage of outages) {
     last = await survivesOutage(ctx, outage, (sinceMs) => writeAnew(inspection, kubeconfig, sinceMs));
     await awaitControlPlane(inspection);

@@ -1,5 +1,5 @@
 import type { HealthReport } from '../../src/cli/commands/health.ts';
-import type { Note } from '../../src/cluster/findings/notes.ts';
+import type { Note } from '../../src/cluster/findings/views.ts';
 import { json } from '../support/cli.ts';
 
 /** What `health` says about pods that still start, or lack the retry rules. Neither changes its exit code. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { CheckedPlan } from '../../src/cli/operations/plan.ts';
-import type { Note } from '../../src/cluster/findings/notes.ts';
+import type { Note } from '../../src/cluster/findings/views.ts';
 import { messageOf } from '../../src/core/errors.ts';
 import { exposed, podsOf } from '../life/applications/objects.ts';
 import {

@@ -3,7 +3,7 @@ import { type BundleOpener, bundleContains } from '../../artifacts/bundle/open.t
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { forArch } from '../../artifacts/platform.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
+import type { Finding } from '../../cluster/findings/finding.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { abbreviateNames } from '../../core/text.ts';
@@ -45,8 +45,8 @@ export function withoutPluginSteps(phases: readonly Phase[], nodes: readonly str
   return phases.map((phase) => (phase.id === prepareMachines.id ? { ...phase, plan } : phase));
 }
 
-export function unbundledPluginNotes(nodes: readonly string[]): readonly Note[] {
+export function unbundledPluginNotes(nodes: readonly string[]): readonly Finding[] {
   if (nodes.length === 0) return [];
-  const text = `${abbreviateNames(nodes)}: CNI plugins for secondary networks are missing, because the bundle lacks them; to install them, pass a new bundle to quorate up`;
-  return [{ id: 'plugins-not-bundled', text, more: 'docs/guides/offline.md' }];
+  const title = `${abbreviateNames(nodes)}: CNI plugins for secondary networks are missing, because the bundle lacks them; to install them, pass a new bundle to quorate up`;
+  return [{ id: 'plugins-not-bundled', severity: 'note', title, more: 'docs/guides/offline.md' }];
 }

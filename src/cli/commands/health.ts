@@ -1,12 +1,11 @@
 import { Option } from 'commander';
 import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
-import { type CheckedCondition, evaluate } from '../../cluster/findings/condition.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
+import { type CheckedCondition, describeConditions, evaluate } from '../../cluster/findings/condition.ts';
+import type { Finding } from '../../cluster/findings/finding.ts';
+import { type Note, noteOf } from '../../cluster/findings/views.ts';
 import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
-import { healthNotes } from '../../cluster/health/notes.ts';
 import { awaitStartup, startupNotes } from '../../cluster/health/startup/await.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
@@ -14,15 +13,19 @@ import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
+import { hasCode } from '../../core/errors.ts';
 import type { StallCause } from '../../core/events.ts';
+import { isPresent } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
 import { count } from '../../core/terminal/format.ts';
 import { describeCause } from '../../core/terminal/progress/words.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { scaled, unscaled } from '../../core/time/time-factor.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
 import { judge } from '../../diagnosis/judge.ts';
-import type { Fleet } from '../../machines/fleet.ts';
+import { WORKLOADS } from '../../diagnosis/reports/workloads.ts';
+import { type Fleet, pauseFor } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { exitCodeOf, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
@@ -38,7 +41,7 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, pods without the retry rules, and what would break at a machine's next reboot. After a node has started, --wait also waits for pods that are starting. It waits for a failed backup while its machine retries it. If --wait makes no progress, it shows the cause that quorate diagnose finds. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
+    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services, DNS and the pods that wait for something of the cluster, and shows the evidence for each. Notes name unavailable APIServices, pods without the retry rules, and what would break at a machine's next reboot. After a node has started, --wait also waits for pods that are starting. It waits for a failed backup while its machine retries it. If --wait makes no progress, it shows the cause that quorate diagnose finds. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
@@ -58,7 +61,7 @@ export interface HealthReport {
   /** No condition fails, and none is undecided. */
   readonly healthy: boolean;
   readonly conditions: readonly CheckedCondition[];
-  /** Information that does not fail a condition. */
+  /** The findings that are milder than a fault, and the next command for each fault. The most urgent first. */
   readonly notes: readonly Note[];
   /** After a --wait that did not end well: what the diagnosis found meanwhile. */
   readonly diagnosed?: StallCause;
@@ -99,38 +102,47 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
     });
   const first = await awaitConditions();
   const hasWaited = isHealthy(first) && (await awaitStartup(ctx, fleet, first.observed, unscaled(leftMs())));
-  return reportOf(ctx, fleet, hasWaited ? await awaitConditions() : first);
+  const last = hasWaited ? await awaitConditions() : first;
+  const report = await reportOf(ctx, fleet, last);
+  return isHealthy(last) && !report.healthy ? awaitWorkloads(ctx, fleet, report, leftMs()) : report;
+}
+
+/** The one condition that only events and pods decide. Returns the last report. */
+async function awaitWorkloads(ctx: Context, fleet: Fleet, first: HealthReport, leftMs: number): Promise<HealthReport> {
+  let report = first;
+  const wait = { condition: WORKLOADS.title, deadlineMs: unscaled(leftMs), intervalMs: pauseFor(fleet, 3_000) };
+  try {
+    await waitFor(ctx, wait, async () => {
+      report = await sharing(ctx, async (shared) => reportOf(shared, fleet, await checkOnce(shared, fleet)));
+      return report.healthy || describeConditions(report.conditions.filter((one) => !isHealthy({ conditions: [one] })));
+    });
+  } catch (error) {
+    if (!hasCode(error, 'WAIT_TIMED_OUT') || ctx.signal.aborted) throw error;
+  }
+  return report;
 }
 
 type Checked = Pick<Health, 'conditions' | 'observed'>;
 
-const isHealthy = ({ conditions }: Checked): boolean => EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
+const isHealthy = ({ conditions }: Pick<Checked, 'conditions'>): boolean =>
+  EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
 
 async function reportOf(
   ctx: Context,
   fleet: Fleet,
   checked: Checked,
-  more: readonly Note[] = [],
+  more: readonly Finding[] = [],
 ): Promise<HealthReport> {
   const { spec } = fleet;
-  const { conditions, observed } = checked;
-  const healthy = isHealthy(checked);
+  const { observed } = checked;
   const [evidence, retries] = await Promise.all([
-    healthy ? gatherQuickly(ctx, fleet, observed) : undefined,
+    isPresent(observed.kube) ? gatherQuickly(ctx, fleet, observed) : { observed },
     podRetryNotes(ctx, fleet, observed),
   ]);
-  const { situations = [], notes = [] } = evidence ? judge(spec, evidence) : {};
-  return {
-    cluster: spec.name,
-    healthy,
-    conditions,
-    notes: [...situations.map(noteOf), ...notes, ...healthNotes(spec, observed), ...retries, ...more],
-  };
-}
-
-/** What `diagnose` reports although every condition holds, such as a missing label or volume. */
-function noteOf({ id, title, kind, command }: Situation): Note {
-  return { id: 'diagnosed', text: title, fix: command, fixKind: kind, more: `docs/runbooks/${id}.md` };
+  const { conditions, findings } = judge(spec, { ...evidence, found: [...retries, ...more] });
+  // A fault without a command has nothing to add to its condition.
+  const notes = findings.filter((one) => one.id !== 'check-failed').map(noteOf);
+  return { cluster: spec.name, healthy: isHealthy({ conditions }), conditions, notes };
 }
 
 async function checkOnce(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<Checked> {
@@ -163,8 +175,11 @@ export async function run(session: Session, { options }: Invocation<HealthFlags>
 function render({ cluster, conditions, healthy, notes, diagnosed }: HealthReport, theme: Theme): string {
   const failures = conditions.filter(({ state }) => state === 'failed').length;
   const open = count(conditions.filter(({ unchecked }) => unchecked).length, 'condition');
+  const isClear = notes.every(({ severity }) => severity !== 'fault' && severity !== 'blocked');
   const verdict = healthy
-    ? theme.style.green(`cluster ${cluster} is healthy`)
+    ? isClear
+      ? theme.style.green(`cluster ${cluster} is healthy`)
+      : theme.style.yellow(`cluster ${cluster} is healthy, but the notes above need attention`)
     : failures > 0
       ? theme.style.red(`cluster ${cluster} is not healthy: ${failures} of ${conditions.length} conditions fail`)
       : theme.style.yellow(`the health of cluster ${cluster} is unknown: ${open} could not be decided`);

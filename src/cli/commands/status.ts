@@ -2,8 +2,6 @@ import { Option } from 'commander';
 import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/uncopied-key.ts';
 import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
-import { evaluate } from '../../cluster/findings/condition.ts';
-import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
 import { firstLook } from '../../cluster/observe/first-look.ts';
 import { type Glimpse, glance } from '../../cluster/observe/glance.ts';
@@ -84,14 +82,15 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   const judgement = judge(spec, evidence);
   const assessment = await assessing;
   const report = statusReport(spec, observed);
-  const conditions = report.warnings.length > 0 ? [] : evaluate(HEALTH_CONDITIONS, spec, observed);
-  const undecided = conditions.filter(({ unchecked }) => unchecked);
+  const warnings = judgement.conditions.filter(({ state }) => state === 'failed');
+  const undecided = warnings.length > 0 ? [] : judgement.conditions.filter(({ unchecked }) => unchecked);
   return {
     ...report,
     assessment,
     headroom: evidence.reports && headroomOf(spec, observed, evidence.reports),
     situations: judgement.situations,
-    notes: [...judgement.notes, ...report.notes],
+    warnings,
+    notes: judgement.notes,
     ...(mayFindMore(judgement) && { mayFindMore: true }),
     ...(undecided.length > 0 && { undecided }),
     ...(key && { backupKey: key }),

@@ -1,6 +1,7 @@
 import { Argument, Option } from 'commander';
 import { checkNamedCas } from '../../cluster/certificates/notes.ts';
-import { specPolicyNotes } from '../../cluster/findings/notes.ts';
+import { noteOf } from '../../cluster/findings/views.ts';
+import { specPolicyNotes } from '../../cluster/health/network/policies.ts';
 import { readHostFiles } from '../../cluster/named-files/host-files.ts';
 import { unreadHostFiles } from '../../cluster/named-files/notes.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
@@ -53,14 +54,14 @@ export async function run(
       ...productionNotes(spec),
       ...(await checkNamedCas(spec)),
       ...unreadHostFiles(spec, sources),
-    ],
+    ].map(noteOf),
   };
   const machines = `${count(data.controlPlanes, 'control plane')}, ${count(data.workers, 'worker')}`;
   // A file that cannot be read has its warning. Scripts still get its note.
   const omitted = new Map([...sources].filter(([index]) => spec.hostFiles?.[index]?.source === undefined));
   const notes = [
     ...data.notes.filter(({ id }) => id !== 'ca-unchecked' && id !== 'host-file-unread'),
-    ...unreadHostFiles(spec, omitted),
+    ...unreadHostFiles(spec, omitted).map(noteOf),
   ];
   return {
     data,

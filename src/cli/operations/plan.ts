@@ -9,7 +9,7 @@ import { nodesWithUnbundledPlugins, unbundledPluginNotes } from '../../change/up
 import { type UpRequest, upPlan } from '../../change/up/up-plan.ts';
 import { editNotes } from '../../cluster/addons/edits/notes.ts';
 import { warnOfCas } from '../../cluster/certificates/notes.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
+import { type Note, noteOf } from '../../cluster/findings/views.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import { inspectCluster } from '../../cluster/observe/inspect-cluster.ts';
 import type { Context } from '../../core/context.ts';
@@ -47,7 +47,7 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: PlanOptions
   refusePlan(ctx, question, checks, refusals);
   const report = await describePlan(ctx, { fleet, observed }, phases, planned);
   const unbundled = unbundledPluginNotes(await nodesWithUnbundledPlugins(ctx, { fleet, observed }, options.bundle));
-  const notes = [...diagnosisFor(spec).planNotes(spec, observed), ...editNotes(inspected), ...unbundled];
+  const notes = [...diagnosisFor(spec).planNotes(spec, observed), ...editNotes(inspected), ...unbundled].map(noteOf);
   return { ...report, checks, notes };
 }
 

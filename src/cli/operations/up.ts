@@ -48,7 +48,7 @@ export function up(ctx: Context, spec: ClusterSpec, wanted: UpOptions, verb = 'u
     const cluster = await openCluster(ctx, spec, { ...options, takesNewDefaults }, inspections);
     await rememberArchitectures(spec, cluster.observed.machines);
     warnOfCas(ctx, spec, cluster.observed);
-    for (const { text } of unreadHostFiles(spec, cluster.observed.hostFiles)) ctx.emit('warning', { text });
+    for (const { title } of unreadHostFiles(spec, cluster.observed.hostFiles)) ctx.emit('warning', { text: title });
     await preflight(ctx, cluster, options);
     const plan = await upPlan(ctx, cluster, options);
     const { report: first } = await apply(cluster, plan);

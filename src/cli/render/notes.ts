@@ -1,4 +1,4 @@
-import type { Note } from '../../cluster/findings/notes.ts';
+import type { Note } from '../../cluster/findings/views.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 
 export function noteLines(notes: readonly Note[], { style, glyphs }: Theme): readonly string[] {

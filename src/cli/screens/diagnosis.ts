@@ -1,10 +1,9 @@
 // The output of `quorate diagnose`.
 
 import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
-import type { ConditionProblem } from '../../cluster/findings/condition.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
-import { isLostQuorum } from '../../cluster/health/etcd-conditions.ts';
+import { type Severity, type Situation, severityOf } from '../../cluster/findings/finding.ts';
+import { bySeverity, type ConditionProblem, pageOf } from '../../cluster/findings/views.ts';
+import { isLostQuorum } from '../../cluster/health/etcd/quorum.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -14,9 +13,26 @@ import { renderConditions } from './conditions.ts';
 import { renderSuspects } from './suspects.ts';
 
 export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
+  const { situations, notes = [] } = diagnosis;
   const suspects = renderSuspects(diagnosis.suspects ?? [], theme).map((block) => `\n${block}`);
-  const notes = noteLines(diagnosis.notes ?? [], theme);
-  return [renderVerdict(diagnosis, theme), ...suspects, ...notes, ...contextLines(diagnosis, theme)].join('\n');
+  const isPast = (one: Situation) => severityOf(one) === 'past';
+  const past = situations.filter(isPast).map((one) => `\n${renderSituation(one, theme)}`);
+  const present = { ...diagnosis, situations: situations.filter((one) => !isPast(one)) };
+  const [worst] = bySeverity([...situations, ...notes]).map(severityOf);
+  return [
+    renderVerdict(present, worst, theme),
+    ...suspects,
+    ...noteLines(
+      notes.filter(({ severity }) => severity !== 'note'),
+      theme,
+    ),
+    ...past,
+    ...noteLines(
+      notes.filter(({ severity }) => severity === 'note'),
+      theme,
+    ),
+    ...contextLines(diagnosis, theme),
+  ].join('\n');
 }
 
 function contextLines(
@@ -38,15 +54,12 @@ function contextLines(
   return lines.length > 0 ? ['', ...lines] : [];
 }
 
-/** No check starts a pod, so these can be at work without a failed check. */
-const OF_DAMAGE: readonly Note['id'][] = [
-  'next-boot',
-  'differs-from-peers',
-  'limit-near',
-  'lease-taken',
-  'api-unavailable',
-];
-const OF_WORKLOADS: readonly Note['id'][] = ['workload-blocked', 'application-unserved'];
+/** Why a cluster that passes its checks gets no all-clear. */
+const CAVEATS: Readonly<Partial<Record<Severity, string>>> = {
+  blocked: 'Kubernetes reports the following',
+  risk: 'the following can break it, or already has',
+  past: 'the following has happened, and can happen again',
+};
 const COVERED = [
   '  checked: machines, etcd, API servers, nodes, pod network, DNS, add-ons,',
   "    controllers' warnings, limits and restarts",
@@ -54,19 +67,17 @@ const COVERED = [
 ];
 
 function renderVerdict(
-  { cluster, situations, checks, problems, unexplained, undecided, next, notes = [] }: Diagnosis,
+  { cluster, situations, checks, problems, unexplained, undecided, next }: Diagnosis,
+  worst: Severity | undefined,
   theme: Theme,
 ): string {
   const { style, glyphs } = theme;
   if (situations.length > 0) return renderFindings(situations, unexplained, theme);
   if (undecided !== undefined)
     return `${renderConditions(undecided, theme)}\nwhether cluster ${cluster} needs recovery is unknown`;
-  if (problems.length === 0 && notes.some(({ id }) => OF_DAMAGE.includes(id)))
-    return style.yellow(
-      `${glyphs.warning} cluster ${cluster} passes its checks, but the following can break it, or already has`,
-    );
-  if (problems.length === 0 && notes.some(({ id }) => OF_WORKLOADS.includes(id)))
-    return style.yellow(`${glyphs.warning} cluster ${cluster} passes its checks, but Kubernetes reports the following`);
+  const caveat = worst && CAVEATS[worst];
+  if (problems.length === 0 && caveat)
+    return style.yellow(`${glyphs.warning} cluster ${cluster} passes its checks, but ${caveat}`);
   if (problems.length === 0)
     return [
       `${style.green(glyphs.ok)} cluster ${cluster} needs no recovery`,
@@ -116,14 +127,15 @@ function problemLines(problems: readonly ConditionProblem[], { glyphs }: Theme):
 }
 
 function renderSituation(situation: Situation, { style, glyphs }: Theme): string {
-  const { title, found, lastError, consequences = [], kind, does, command, id } = situation;
+  const { title, found, lastError, consequences = [], kind, does, command } = situation;
+  const sign = severityOf(situation) === 'past' ? style.yellow(glyphs.warning) : style.red(glyphs.failed);
   return [
-    `${style.red(glyphs.failed)} ${style.bold(title)}`,
+    `${sign} ${style.bold(title)}`,
     ...found.map((text) => `  ${glyphs.bullet} ${text}`),
     ...(lastError ? [`  ${glyphs.bullet} ${lastError.component} says: ${lastError.text}`] : []),
     ...consequences.map((text) => style.dim(`  ${glyphs.bullet} likely consequence: ${text}`)),
     `  ${STEP_LABELS[kind]}: ${style.cyan(command)}`,
     `    ${does}`,
-    `    ${style.dim(`more: docs/runbooks/${id}.md`)}`,
+    `    ${style.dim(`more: ${pageOf(situation)}`)}`,
   ].join('\n');
 }

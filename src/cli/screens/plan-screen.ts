@@ -3,8 +3,8 @@ import { irreversibleIn, type PlanReport, type PlanStep } from '../../change/eng
 import { describeDefaults } from '../../change/open/defaults/changes.ts';
 import { type AffectedVolume, volumesIn } from '../../change/plan/affected-volumes.ts';
 import { describeIrreversible, namesToConfirm } from '../../change/plan/irreversible.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
 import { describeHeld } from '../../cluster/findings/upgrade-stage.ts';
+import type { Note } from '../../cluster/findings/views.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { noteLines } from '../render/notes.ts';

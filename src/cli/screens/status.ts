@@ -6,8 +6,9 @@ import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
 import { toleranceCaveats } from '../../cluster/failover/describe.ts';
 import type { CheckedCondition } from '../../cluster/findings/condition.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
+import { severityOf } from '../../cluster/findings/finding.ts';
 import { describeHeld } from '../../cluster/findings/upgrade-stage.ts';
+import { bySeverity, noteOf, type PublishedSituation } from '../../cluster/findings/views.ts';
 import { withRetry } from '../../cluster/machines/job-retries.ts';
 import type { BackupReport, EtcdRow, StatusReport } from '../../cluster/status/status.ts';
 import { describePendingJoins } from '../../cluster/view/pending-joins.ts';
@@ -25,7 +26,7 @@ import { renderConditions } from './conditions.ts';
 /** The report, and the fix when something has failed. */
 export interface ClusterStatus extends StatusReport {
   /** Most severe first; empty if the cluster is healthy. */
-  readonly situations: readonly Situation[];
+  readonly situations: readonly PublishedSituation[];
   /** `quorate diagnose` reads logs and host settings too, and may find the cause. */
   readonly mayFindMore?: true;
   /** If no health condition fails: those that could not be decided. */
@@ -313,13 +314,15 @@ function rehearsalLine({ rehearsal, unread }: BackupReport, style: Theme['style'
   return `${style.green(`restore rehearsed ${age(ageMs)} ago`)}: ${archive} was restored${took}`;
 }
 
-function nextCommandLines({ situations = [] }: ShownStatus, { style }: Theme): string[] {
-  return situations.flatMap(({ title, kind, command, does }) => [
+function nextCommandLines(report: ShownStatus, { style }: Theme): string[] {
+  return presentFaults(report).flatMap(({ title, kind, command, does }) => [
     title,
     `${STEP_LABELS[kind]}: ${style.bold(command)}`,
     style.dim(does),
   ]);
 }
+
+const presentFaults = ({ situations = [] }: ShownStatus) => situations.filter((one) => severityOf(one) === 'fault');
 
 function table<Row>(title: string, columns: Column<Row>[], rows: readonly Row[], none: string, theme: Theme): string {
   if (rows.length === 0) return section(title, [theme.style.red(none)], theme);
@@ -328,11 +331,12 @@ function table<Row>(title: string, columns: Column<Row>[], rows: readonly Row[],
 
 function warnings(report: ShownStatus, theme: Theme): string {
   const { style, glyphs } = theme;
+  const past = (report.situations ?? []).filter((one) => severityOf(one) === 'past').map(noteOf);
   const lines = [
     ...(report.warnings.length === 0 ? [] : [renderConditions(report.warnings, theme)]),
     ...(report.undecided === undefined ? [] : [renderConditions(report.undecided, theme)]),
-    ...noteLines(report.notes, theme),
-    ...(report.mayFindMore || (report.warnings.length > 0 && !report.situations?.length)
+    ...noteLines(bySeverity([...report.notes, ...past]), theme),
+    ...(report.mayFindMore || (report.warnings.length > 0 && presentFaults(report).length === 0)
       ? [`next: ${style.bold('quorate diagnose')}`]
       : []),
   ];

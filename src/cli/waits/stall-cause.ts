@@ -1,7 +1,7 @@
 // What `quorate diagnose` finds, reduced to the one cause that a stalled wait shows.
 
 import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
+import { type Situation, severityOf } from '../../cluster/findings/finding.ts';
 import type { StallCause } from '../../core/events.ts';
 import type { Diagnosis } from '../../diagnosis/diagnose.ts';
 
@@ -13,7 +13,7 @@ export function causeOfStall(
   { situations, suspects = [] }: Pick<Diagnosis, 'situations' | 'suspects'>,
   changing: readonly string[],
 ): StallCause | undefined {
-  const causes = situations.filter(({ id }) => !NO_CAUSES.includes(id));
+  const causes = situations.filter((one) => !NO_CAUSES.includes(one.id) && severityOf(one) === 'fault');
   const isChanged = ({ machine = '', machines = [] }: Situation) =>
     [machine, ...machines].some((one) => changing.includes(one));
   const found = causes.find(isChanged) ?? causes[0];

@@ -9,14 +9,7 @@ import { certificatePath, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/name
 import { type CertificateProblem, RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { kubeletServer } from '../../spec/network/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import {
-  type CheckedCondition,
-  type ConditionResult,
-  checked,
-  expectNoProblems,
-  problemOn,
-  unknown,
-} from '../findings/condition.ts';
+import { type CheckedCondition, type ConditionResult, checked, failed, ok, unknown } from '../findings/condition.ts';
 import type { KubeconfigFacts } from './served.ts';
 
 /** Certificate facts of one reachable machine. */
@@ -91,7 +84,7 @@ const QUESTIONS: readonly Question[] = [
 ];
 
 function machinesAnswer({ machines, silent }: ClusterCertificates): ConditionResult {
-  const problems = silent.map(({ name, reason }) => problemOn(name, `${name}: ${reason}`));
+  const problems = silent.map(({ name, reason }) => `${name}: ${reason}`);
   return expectNoProblems(problems, `${machines.length} of ${machines.length}`);
 }
 
@@ -111,12 +104,12 @@ function problemsOf(
   const found = all.flatMap(({ machine, name, problems }) =>
     problems
       .filter(({ kind }) => kinds.includes(kind))
-      .map((problem) => problemOn(machine, `${name} of ${machine} ${predicateOf(problem)}`)),
+      .map((problem) => `${name} of ${machine} ${predicateOf(problem)}`),
   );
   const dated = holders
     .flatMap(({ rows }) => rows)
     .filter(isBad)
-    .map(({ machine, name, ends }) => problemOn(machine, `${name} of ${machine} expires on ${ends.slice(0, 10)}`));
+    .map(({ machine, name, ends }) => `${name} of ${machine} expires on ${ends.slice(0, 10)}`);
   return expectNoProblems([...found, ...dated], `${all.length} checked`);
 }
 
@@ -132,10 +125,8 @@ function servedIsOnDisk({ machines }: ClusterCertificates): ConditionResult {
   const ports = machines.flatMap(({ machine, ports: own }) => own.map((port) => ({ ...port, machine: machine.name })));
   if (ports.length === 0) return unknown('no machine answers');
   const problems = ports.flatMap(({ machine, name, target, path, state }) => {
-    if (state === 'silent') return [problemOn(machine, `${name} of ${machine} does not answer at ${target}`)];
-    return state === 'other'
-      ? [problemOn(machine, `${name} of ${machine} serves a certificate other than ${path}`)]
-      : [];
+    if (state === 'silent') return [`${name} of ${machine} does not answer at ${target}`];
+    return state === 'other' ? [`${name} of ${machine} serves a certificate other than ${path}`] : [];
   });
   return expectNoProblems(problems, `${count(ports.length, 'port')} checked`);
 }
@@ -147,9 +138,7 @@ function programsAreFresh({ machines }: ClusterCertificates): ConditionResult {
   if (all.length === 0) return unknown('no component is running');
   const stale = all.filter(({ state }) => state === 'stale');
   return expectNoProblems(
-    stale.map(({ machine, program }) =>
-      problemOn(machine, `${program} of ${machine} started before its kubeconfig was written`),
-    ),
+    stale.map(({ machine, program }) => `${program} of ${machine} started before its kubeconfig was written`),
     `${all.length} checked`,
   );
 }
@@ -167,7 +156,7 @@ function sharedIsEqual({ machines }: ClusterCertificates): ConditionResult {
     );
     if (new Set(copies.map(({ digest }) => digest)).size < 2) return [];
     const text = `${path} differs: ${copies.map(({ name, digest }) => `${name} ${digest.slice(0, 12)}`).join(', ')}`;
-    return [{ text, machines: copies.map(({ name }) => name) }];
+    return [text];
   });
   return expectNoProblems(problems, `${paths.length || SHARED_PATHS.length} files`);
 }
@@ -184,12 +173,10 @@ function kubeconfigsAreRight({ machines }: ClusterCertificates, spec: ClusterSpe
   );
   if (all.length === 0) return unknown('no kubeconfig can be read');
   const problems = all.flatMap(({ machine, path, server, wanted, caBundle, caFile, trusted }) => [
-    ...(server === wanted
-      ? []
-      : [problemOn(machine, `${path} of ${machine} points to ${server || 'no server'}, not ${wanted}`)]),
+    ...(server === wanted ? [] : [`${path} of ${machine} points to ${server || 'no server'}, not ${wanted}`]),
     ...(caBundle === '' || trusted === undefined || caBundleDigest(caBundle) === caBundleDigest(trusted)
       ? []
-      : [problemOn(machine, `${path} of ${machine} trusts a CA other than ${caFile}`)]),
+      : [`${path} of ${machine} trusts a CA other than ${caFile}`]),
   ]);
   return expectNoProblems(problems, `${all.length} checked`);
 }
@@ -209,11 +196,13 @@ function renewalWorks({ machines }: ClusterCertificates): ConditionResult {
   const seen = machines.flatMap(({ machine, renewal }) => (renewal ? [{ name: machine.name, renewal }] : []));
   const bad = seen.filter(({ renewal }) => renewal.outcome !== 'ok');
   return expectNoProblems(
-    bad.map(({ name, renewal: { lastAttempt, error, outcome } }) =>
-      problemOn(name, `${name}, ${lastAttempt}: ${error ?? outcome}`),
-    ),
+    bad.map(({ name, renewal: { lastAttempt, error, outcome } }) => `${name}, ${lastAttempt}: ${error ?? outcome}`),
     seen.length === 0
       ? 'no renewal was due yet'
       : seen.map(({ name, renewal }) => `${name} ${renewal.lastAttempt}`).join(', '),
   );
+}
+
+function expectNoProblems(problems: readonly string[], okDetail: string): ConditionResult {
+  return problems.length === 0 ? ok(okDetail) : failed(problems.join('; '));
 }

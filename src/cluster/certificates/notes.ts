@@ -8,12 +8,12 @@ import { certificatesIn, daysLeft, describeExpiry, tryParseCertificate } from '.
 import { CA_FIELDS, CA_NAMES, CA_TITLES, type CaName, certificatePath, chainPath } from '../../pki/names.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Note } from '../findings/notes.ts';
+import type { Finding } from '../findings/finding.ts';
 import type { Observation } from '../observed.ts';
 import { readNamedCas } from './files.ts';
 
 const more = 'docs/guides/certificates-and-keys.md';
-const fix = 'quorate certs rotate-ca';
+const command = 'quorate certs rotate-ca';
 
 interface RunningCa {
   readonly name: CaName;
@@ -47,38 +47,47 @@ export function expiringCas(
   });
 }
 
-export function caNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
-  const expiring = expiringCas(spec, observed, CA_WARNING_DAYS).map(({ name, subject, notAfter, days }): Note => {
+export function caNotes(spec: ClusterSpec, observed: Observation): readonly Finding[] {
+  const expiring = expiringCas(spec, observed, CA_WARNING_DAYS).map(({ name, subject, notAfter, days }): Finding => {
     const when = days < 0 ? describeExpiry(days) : `expires in ${count(days, 'day')}`;
-    const text = `the ${CA_TITLES[name]} needs a successor: "${subject}" ${when}, on ${notAfter.toISOString().slice(0, 10)}`;
-    return { id: 'ca-expiring', text, fix, more };
+    const title = `the ${CA_TITLES[name]} needs a successor: "${subject}" ${when}, on ${notAfter.toISOString().slice(0, 10)}`;
+    return { id: 'ca-expiring', severity: 'note', title, command, more };
   });
   return [...expiring, ...runningCas(spec, observed).flatMap((ca) => differenceNotes(spec, observed, ca))];
 }
 
-function differenceNotes({ pki }: ClusterSpec, observed: Observation, { name, bundle }: RunningCa): readonly Note[] {
+function differenceNotes({ pki }: ClusterSpec, observed: Observation, { name, bundle }: RunningCa): readonly Finding[] {
   const [running, next] = certificatesIn(bundle);
   if (running === undefined || next !== undefined) return [];
   const [id, field, file] = ['ca-differs', `spec.pki.${CA_FIELDS[name]}`, pki?.[CA_FIELDS[name]]?.certFile] as const;
   const is = `the ${CA_TITLES[name]} is "${tryParseCertificate(running)?.subject}"`;
   if (file === undefined)
-    return isGenerated(name, running) ? [] : [{ id, text: `${is}, but cluster.yaml has no ${field}`, more }];
+    return isGenerated(name, running)
+      ? []
+      : [{ id, severity: 'note', title: `${is}, but cluster.yaml has no ${field}`, more }];
   // Other operators need not have the file.
   const named = observed.namedCas?.[name];
   const differs = named === undefined ? isGenerated(name, running) : !named.includes(running);
-  return differs ? [{ id, text: `${is}, not the one in ${file}: only a rotation replaces it`, fix, more }] : [];
+  return differs
+    ? [{ id, severity: 'note', title: `${is}, not the one in ${file}: only a rotation replaces it`, command, more }]
+    : [];
 }
 
 /** For `validate`, which also runs where the files are not. Throws CA_REFUSED. */
-export async function checkNamedCas(spec: ClusterSpec): Promise<readonly Note[]> {
+export async function checkNamedCas(spec: ClusterSpec): Promise<readonly Finding[]> {
   try {
     // Only programs in Go see the other CAs.
     const { ca } = await readNamedCas(spec);
     const rejections = ca === undefined ? [] : await rejectionsOf(ca);
-    return rejections.map((text) => ({ id: 'ca-rejected-by-clients', text: `${text}; ask for a corrected CA`, more }));
+    return rejections.map((title) => ({
+      id: 'ca-rejected-by-clients',
+      severity: 'note',
+      title: `${title}; ask for a corrected CA`,
+      more,
+    }));
   } catch (error) {
     if (!hasCode(error, 'CREDENTIALS_UNREADABLE')) throw error;
-    return [{ id: 'ca-unchecked', text: `not checked: ${error.message}`, more }];
+    return [{ id: 'ca-unchecked', severity: 'note', title: `not checked: ${error.message}`, more }];
   }
 }
 
@@ -86,5 +95,7 @@ export async function checkNamedCas(spec: ClusterSpec): Promise<readonly Note[]>
 export function warnOfCas(ctx: Pick<Context, 'emit'>, spec: ClusterSpec, observed: Observation): void {
   if (spec.pki === undefined) return;
   for (const note of caNotes(spec, observed))
-    ctx.emit('warning', { text: `${note.text}; ${note.fix === undefined ? `see ${more}` : `run: ${note.fix}`}` });
+    ctx.emit('warning', {
+      text: `${note.title}; ${note.command === undefined ? `see ${more}` : `run: ${note.command}`}`,
+    });
 }

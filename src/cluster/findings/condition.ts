@@ -1,79 +1,34 @@
-// Named conditions, decided from an observation alone.
+// Checks, and the health conditions that follow from their findings. Pure.
 
 import { type CheckState, type Published, published } from '../../core/check.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import type { Unread } from '../../core/reading.ts';
 import { abbreviateNames, firstLine } from '../../core/text.ts';
 import { shortenError } from '../../machines/last-error.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { InspectionPart, Observation } from '../observed.ts';
+import { type Finding, failing } from './finding.ts';
+import type { ConditionId } from './needs.ts';
+import { type ConditionProblem, detailOf, problemOf } from './views.ts';
 
-export type ConditionId =
-  | 'machines'
-  | 'clocks'
-  | 'disk-writes'
-  | 'disks'
-  | 'services'
-  | 'network-rules'
-  | 'etcd-history'
-  | 'etcd-quorum'
-  | 'etcd-members'
-  | 'etcd-leader'
-  | 'api-servers'
-  | 'vip'
-  | 'addresses'
-  | 'backends'
-  | 'owners-balancer'
-  | 'node-balancers'
-  | 'endpoint'
-  | 'failover'
-  | 'endpoint-records'
-  | 'leases'
-  | 'nodes'
-  | 'pod-starts'
-  | 'kubelets'
-  | 'pod-network'
-  | 'objects'
-  | 'admission'
-  | 'control-plane-pods'
-  | 'manifests'
-  | 'addons'
-  | 'monitoring'
-  | 'dns-spread'
-  | 'service-access'
-  | 'nodes-current'
-  | 'metrics'
-  | 'scrapes'
-  | 'service-addresses'
-  | 'volumes'
-  | 'routes'
-  | 'listed-addons'
-  | 'certificates'
-  | 'backups';
-
-/** One reason why a condition fails. */
-export interface Problem {
-  readonly text: string;
-  /** Where to look for the cause. Empty for a problem of the whole cluster. */
-  readonly machines: readonly string[];
-  /** Tells a condition's problems on one machine apart: a unit, a component, a workload or an alarm. */
-  readonly subject?: string;
-  /** The API did not respond, so whatever stops all API servers explains the problem. */
-  readonly needsApi?: true;
-}
-
-export interface ConditionProblem extends Problem {
-  readonly condition: ConditionId;
-  /** Of the condition. */
-  readonly title: string;
+/** All that is found about one subject, from an observation alone. */
+export interface Check {
+  /** A cluster that it is false for is not checked, and does not list the condition. */
+  readonly appliesTo?: (spec: ClusterSpec) => boolean;
+  find(spec: ClusterSpec, observed: Observation): readonly Finding[];
 }
 
 /** `detail`: what was seen, or what is wrong. */
-export type ConditionResult =
-  | { readonly state: Exclude<CheckState, 'warning' | 'failed'>; readonly detail: string }
-  | { readonly state: 'failed'; readonly detail: string; readonly problems: readonly Problem[] };
+export interface ConditionResult<State = Exclude<CheckState, 'warning'>> {
+  readonly state: State;
+  readonly detail: string;
+}
 
-export interface Condition extends OfPart {
+export type Summary = ConditionResult<'ok' | 'unknown' | 'not-applicable'>;
+
+/** A check that has a health condition. The condition fails if a finding names it, and for no other reason. */
+export interface Condition extends Check, OfPart {
   /** For scripts: etcd-leader. */
   readonly id: ConditionId;
   /** Reads after "waiting for": `etcd members agree on the leader`. */
@@ -86,9 +41,10 @@ export interface Condition extends OfPart {
   readonly isRetried?: (spec: ClusterSpec, observed: Observation) => boolean;
   /** A change that succeeded reports a failure of this condition, and does not fail because of it. */
   readonly isReportedOnly?: boolean;
-  /** A cluster that it is false for does not list the condition. */
-  readonly appliesTo?: (spec: ClusterSpec) => boolean;
-  check(spec: ClusterSpec, observed: Observation): ConditionResult;
+  /** Without this part of the inspection, it fails if the part was tried, and is undecided otherwise. */
+  readonly inspects?: InspectionPart;
+  /** If no finding fails it: what was seen, or why nothing was. */
+  summarize(spec: ClusterSpec, observed: Observation): Summary;
   /** Where quorate does not own `part`: why the condition does not apply. Undefined: the result counts all the same. */
   whyNotOurs?(result: ConditionResult, observed: Observation): string | undefined;
 }
@@ -106,53 +62,32 @@ export function checked(
   return { id, title, ...published(state), detail };
 }
 
-export const ok = (detail: string): ConditionResult => ({ state: 'ok', detail });
-export const notApplicable = (detail: string): ConditionResult => ({ state: 'not-applicable', detail });
-export const unknown = (detail: string): ConditionResult => ({ state: 'unknown', detail });
+export const ok = (detail: string): Summary => ({ state: 'ok', detail });
+export const notApplicable = (detail: string): Summary => ({ state: 'not-applicable', detail });
+export const unknown = (detail: string): Summary => ({ state: 'unknown', detail });
 
-export const problemOn = (machine: string, text: string): Problem => ({ text, machines: [machine] });
-export const clusterProblem = (text: string): Problem => ({ text, machines: [] });
-
-export function failedWith(problems: readonly Problem[]): ConditionResult {
-  return { state: 'failed', detail: problems.map(({ text }) => text).join('; '), problems };
-}
-
-export function failed(text: string, machines: readonly string[] = []): ConditionResult {
-  return failedWith([{ text, machines }]);
-}
+export const failed = (detail: string): ConditionResult => ({ state: 'failed', detail });
 
 /** The detail of a condition that the command did not look at. */
 export const NOT_CHECKED = 'not checked';
 
-/** The first line of the reason why the API is unavailable. */
-export function apiUnavailable(kube: Unread | undefined): ConditionResult {
-  const text = kube === undefined ? 'the API does not answer' : firstLine(kube.unread.message);
-  return failedWith([{ text, machines: [], needsApi: true }]);
+/** With the first line of the reason. */
+export function apiUnavailable(fails: ConditionId, kube: Unread | undefined): readonly Finding[] {
+  const title = kube === undefined ? 'the API does not answer' : firstLine(kube.unread.message);
+  return [failing(fails, title, [], { needsApi: true })];
 }
 
-/** Result for a missing part of the inspection: failed if the part was tried, otherwise unknown. */
-export function unchecked({ inspection }: Observation, part: InspectionPart): ConditionResult {
-  const why = inspection?.errors?.[part];
-  return why === undefined ? unknown(NOT_CHECKED) : failed(`cannot check: ${why}`);
-}
-
-export function expectNoProblems(problems: readonly Problem[], okDetail: string): ConditionResult {
-  return problems.length === 0 ? ok(okDetail) : failedWith(problems);
-}
-
-/** Turns `ok` into `unknown` if some machines were not checked. */
-export function unknownIfUnchecked(unchecked: readonly string[], result: ConditionResult): ConditionResult {
-  return result.state === 'failed' || unchecked.length === 0
-    ? result
-    : unknown(`not checked on ${abbreviateNames(unchecked)}`);
+/** Turns a result into `unknown` if some machines were not checked. */
+export function unknownIfUnchecked(unchecked: readonly string[], result: Summary): Summary {
+  return unchecked.length === 0 ? result : unknown(`not checked on ${abbreviateNames(unchecked)}`);
 }
 
 /** Turns a result into `unknown` if a required machine has no facts. The `machines` condition reports that machine. */
 export function requireAllMachines(
   wanted: readonly MachineSpec[],
   { machines }: Observation,
-  result: ConditionResult,
-): ConditionResult {
+  result: Summary,
+): Summary {
   return unknownIfUnchecked(
     wanted.flatMap(({ name }) => (machines[name]?.facts === undefined ? [name] : [])),
     result,
@@ -189,30 +124,48 @@ export function evaluate(
   spec: ClusterSpec,
   observed: Observation,
 ): CheckedCondition[] {
-  return resultsOf(conditions, spec, observed).map(({ condition, result }) => checked(condition, result));
+  return applicable(conditions, spec).map((condition) => checked(condition, resultOf(condition, spec, observed)));
 }
 
-/** The problems of all conditions that fail. */
+export function resultOf(condition: Condition, spec: ClusterSpec, observed: Observation): ConditionResult {
+  const { inspects } = condition;
+  const failures = failuresOf(condition, spec, observed);
+  const isUnread = inspects !== undefined && observed.inspection?.[inspects] === undefined;
+  const summarize = () => (isUnread ? unknown(NOT_CHECKED) : condition.summarize(spec, observed));
+  const result = failures.length > 0 ? failed(failures.map(detailOf).join('; ')) : summarize();
+  const why = appliesIn(spec)(condition) ? undefined : condition.whyNotOurs?.(result, observed);
+  return why === undefined ? result : notApplicable(why);
+}
+
+/** The findings that fail conditions, as JSON has them. */
 export function findProblems(
   conditions: readonly Condition[],
   spec: ClusterSpec,
   observed: Observation,
 ): readonly ConditionProblem[] {
-  return resultsOf(conditions, spec, observed).flatMap(({ condition: { id, title }, result }) =>
-    result.state === 'failed' ? result.problems.map((problem) => ({ condition: id, title, ...problem })) : [],
+  return applicable(conditions, spec).flatMap((condition) =>
+    resultOf(condition, spec, observed).state === 'failed'
+      ? failuresOf(condition, spec, observed).map((finding) => problemOf(condition, finding))
+      : [],
   );
 }
 
-function resultsOf(
-  conditions: readonly Condition[],
-  spec: ClusterSpec,
-  observed: Observation,
-): readonly { readonly condition: Condition; readonly result: ConditionResult }[] {
-  return conditions
-    .filter(({ appliesTo }) => appliesTo?.(spec) ?? true)
-    .map((condition) => {
-      const result = condition.check(spec, observed);
-      const why = appliesIn(spec)(condition) ? undefined : condition.whyNotOurs?.(result, observed);
-      return { condition, result: why === undefined ? result : notApplicable(why) };
-    });
+export function runChecks(checks: readonly Check[], spec: ClusterSpec, observed: Observation): readonly Finding[] {
+  return applicable(checks, spec).flatMap((check) => findingsOf(observed)(spec)(check));
 }
+
+function failuresOf(condition: Condition, spec: ClusterSpec, observed: Observation): readonly Finding[] {
+  const { id, inspects } = condition;
+  const own = findingsOf(observed)(spec)(condition).filter(({ fails }) => fails === id);
+  const { inspection } = observed;
+  const why = inspects && inspection?.[inspects] === undefined ? inspection?.errors?.[inspects] : undefined;
+  return own.length === 0 && why !== undefined ? [failing(id, `cannot check: ${why}`)] : own;
+}
+
+const applicable = <T extends Check>(checks: readonly T[], spec: ClusterSpec): readonly T[] =>
+  checks.filter(({ appliesTo }) => appliesTo?.(spec) ?? true);
+
+/** Each check runs once for an observation, however many views are taken of it. */
+const findingsOf = memoizeByObject((observed: Observation) =>
+  memoizeByObject((spec: ClusterSpec) => memoizeByObject((check: Check) => check.find(spec, observed))),
+);

@@ -9,7 +9,7 @@ import { inspectWith, type NextStep, onMachine, repairWithUp } from '../advice/n
 import type { Observation } from '../observed.ts';
 import type { ObservedNode } from '../observed-kube.ts';
 import { clusterView } from '../view/view.ts';
-import type { Finding, SituationRule } from './finding.ts';
+import type { Situation, SituationRule } from './finding.ts';
 
 export interface MachineInput {
   readonly spec: ClusterSpec;
@@ -19,7 +19,7 @@ export interface MachineInput {
   readonly node?: ObservedNode;
 }
 
-export type MachineFinding = Omit<Finding, 'id' | 'machine'> & Partial<Pick<Finding, 'id'>>;
+export type MachineFinding = Omit<Situation, 'id' | 'machine'> & Partial<Pick<Situation, 'id'>>;
 
 /** The reachable machines of a cluster that has formed. */
 export function machineInputs(spec: ClusterSpec, observed: Observation): readonly MachineInput[] {
@@ -35,7 +35,7 @@ export function machineInputs(spec: ClusterSpec, observed: Observation): readonl
 export function onEachMachine(rule: (input: MachineInput) => readonly MachineFinding[]): SituationRule {
   return (spec, observed) =>
     machineInputs(spec, observed).flatMap((input) =>
-      rule(input).map((finding): Finding => ({ id: 'node-broken', machine: input.machine.name, ...finding })),
+      rule(input).map((finding): Situation => ({ id: 'node-broken', machine: input.machine.name, ...finding })),
     );
 }
 

@@ -5,7 +5,7 @@ import { ifPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { HeldWorkers } from '../../spec/settings/held-workers.ts';
 import type { Observation } from '../observed.ts';
-import type { Note } from './notes.ts';
+import type { Finding } from './finding.ts';
 
 /** `w2, w3 stay at v1.36.3`. */
 export function describeHeld(held: HeldWorkers): string {
@@ -19,10 +19,12 @@ export function describeHeld(held: HeldWorkers): string {
 export const nextStageCommand = (version: string): string => `quorate upgrade --to ${version}`;
 
 /** It has no `fix`: nothing is broken, and a script that runs fixes must not upgrade workers. */
-export function stageNotes({ kube }: Observation): readonly Note[] {
+export function stageNotes({ kube }: Observation): readonly Finding[] {
   const record = ifPresent(kube)?.record;
   if (record?.heldWorkers === undefined) return [];
   const version = record.upgradingTo ?? record.kubernetesVersion;
-  const text = `${describeHeld(record.heldWorkers)}; to finish the upgrade: ${nextStageCommand(version)}`;
-  return [{ id: 'upgrade-staged', text, more: 'docs/guides/upgrade-kubernetes.md#upgrade-in-stages' }];
+  const title = `${describeHeld(record.heldWorkers)}; to finish the upgrade: ${nextStageCommand(version)}`;
+  return [
+    { id: 'upgrade-staged', severity: 'note', title, more: 'docs/guides/upgrade-kubernetes.md#upgrade-in-stages' },
+  ];
 }

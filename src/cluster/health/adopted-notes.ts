@@ -3,13 +3,13 @@ import { ifPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { type ClusterSpec, controlPlanes, isNode, machinesOf } from '../../spec/types.ts';
 import { peerAddress } from '../etcd/members.ts';
-import type { Note } from '../findings/notes.ts';
+import type { Finding } from '../findings/finding.ts';
 import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
 import type { Observation } from '../observed.ts';
 import { clusterView } from '../view/view.ts';
-import { observedDeadVoters } from './dead-voters.ts';
+import { observedDeadVoters } from './etcd/dead-voters.ts';
 
-type Found = Omit<Note, 'more'>;
+type Found = Omit<Finding, 'more'>;
 type Check = (spec: ClusterSpec, observed: Observation) => readonly Found[];
 
 const redundancy: Check = (spec, observed) => {
@@ -23,7 +23,7 @@ const redundancy: Check = (spec, observed) => {
     ...(isAlone ? [`${first?.name} is the only control plane: the API stops while it is down`] : []),
     ...(voters === 2 ? ['etcd has two members: the loss of either one stops the API. Three survive one failure'] : []),
   ];
-  return texts.map((text) => ({ id: 'not-highly-available', text }));
+  return texts.map((title) => ({ id: 'not-highly-available', severity: 'note', title }));
 };
 
 /** With several control planes, kubelets can still depend on one. */
@@ -34,23 +34,33 @@ const directKubelets: Check = (spec, { machines }) =>
     );
     if (all.length < 2 || users.length === 0) return [];
     const names = abbreviateNames(users.map((worker) => worker.name));
-    return [{ id: 'not-highly-available', text: `kubelets lose the API while ${name} is down: ${names}` }];
+    return [
+      { id: 'not-highly-available', severity: 'note', title: `kubelets lose the API while ${name} is down: ${names}` },
+    ];
   });
 
 const dnsOnOneNode: Check = (spec, { kube }) => {
   const [node, other] = new Set(ifPresent(kube)?.dnsNodes);
   if (node === undefined || other !== undefined || spec.machines.filter(isNode).length < 2) return [];
-  const fix = 'quorate kubectl -n kube-system rollout restart deployment coredns';
-  const text = `DNS stops while ${node} is down: all CoreDNS pods are there`;
-  return [{ id: 'not-highly-available', text, ...(ifPresent(kube)?.dnsNodes.length === 1 ? {} : { fix }) }];
+  const command = 'quorate kubectl -n kube-system rollout restart deployment coredns';
+  const title = `DNS stops while ${node} is down: all CoreDNS pods are there`;
+  return [
+    {
+      id: 'not-highly-available',
+      severity: 'note',
+      title,
+      ...(ifPresent(kube)?.dnsNodes.length === 1 ? {} : { command }),
+    },
+  ];
 };
 
 const omitted: Check = (spec, observed) => {
   const dead = observedDeadVoters(spec, observed).map(({ title, command, kind }) => ({
     id: 'not-in-file' as const,
-    text: title,
-    fix: command,
-    fixKind: kind,
+    severity: 'note' as const,
+    title,
+    command,
+    kind,
   }));
   const members = clusterView(spec, observed).members.filter(
     ({ machine, isUp, isLearner }) => machine === undefined && (isUp || isLearner),
@@ -59,7 +69,11 @@ const omitted: Check = (spec, observed) => {
   const others = [
     ...members.map((member) => `etcd member ${member.name} (${peerAddress(member)})`),
     ...(nodes.length === 0 ? [] : [`${nodes.length === 1 ? 'node' : 'nodes'} ${abbreviateNames(nodes)}`]),
-  ].map((what) => ({ id: 'not-in-file' as const, text: `not in cluster.yaml, and left alone: ${what}` }));
+  ].map((what) => ({
+    id: 'not-in-file' as const,
+    severity: 'note' as const,
+    title: `not in cluster.yaml, and left alone: ${what}`,
+  }));
   return [...dead, ...others];
 };
 
@@ -67,11 +81,12 @@ const strayManifests: Check = (_spec, { machines }) =>
   Object.values(machines).flatMap(({ name, facts }) =>
     (facts?.layout.strayManifests ?? []).map((path) => ({
       id: 'stray-manifest' as const,
-      text: `${name}: the kubelet also reads ${path}, and may run it instead of the real manifest; move it elsewhere`,
+      severity: 'note' as const,
+      title: `${name}: the kubelet also reads ${path}, and may run it instead of the real manifest; move it elsewhere`,
     })),
   );
 
-export function adoptedNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
+export function adoptedNotes(spec: ClusterSpec, observed: Observation): readonly Finding[] {
   return [redundancy, directKubelets, dnsOnOneNode, omitted, strayManifests]
     .flatMap((check) => check(spec, observed))
     .map((found) => ({ ...found, more: 'docs/runbooks/adopted-cluster.md' }));

@@ -9,10 +9,8 @@ import { allOf, inspectWith, type NextStep, onMachine, onMachines, repairWith } 
 import type { StaleEntry } from '../current/differences.ts';
 import type { Freshness } from '../current/inspect.ts';
 import type { NodeFreshness } from '../current/judge.ts';
-import { type Condition, failedWith, ok, unchecked, unknown, unknownIfUnchecked } from '../findings/condition.ts';
-import { explainsOn } from '../findings/explains.ts';
-import type { Finding, SituationRule } from '../findings/finding.ts';
-import { problemOf } from '../findings/finding.ts';
+import { type Condition, NOT_CHECKED, ok, unknown, unknownIfUnchecked } from '../findings/condition.ts';
+import type { Situation, SituationRule } from '../findings/finding.ts';
 
 const KUBECTL = 'quorate kubectl -n kube-system';
 const SHOWN = 3;
@@ -90,7 +88,7 @@ function lagsOn({ node, stale, isCutOff }: NodeFreshness): readonly Lag[] {
 }
 
 /** One for each cause. */
-function findingsOf(freshness: Freshness): readonly Finding[] {
+function findingsOf(freshness: Freshness): readonly Situation[] {
   return [...groupBy(freshness.nodes.flatMap(lagsOn), ({ cause }) => cause)].map(([cause, lags]) => {
     const { program, what, next }: Cause = CAUSES[cause];
     const on = lags.map(({ node }) => node);
@@ -102,13 +100,12 @@ function findingsOf(freshness: Freshness): readonly Finding[] {
     // Resolvers are nobody's consequence. A stale kube-proxy is the cause of other findings on its node.
     const layer =
       cause === 'resolvers' ? {} : ({ layer: program === 'kube-proxy' ? 'pod-network' : 'add-ons' } as const);
-    const explains = explainsOn(on, ['nodes-current']);
-    return { id: 'services-unreachable', title, found, on, machines: on, explains, ...layer, ...next(lags, freshness) };
+    return { id: 'services-unreachable', title, found, on, machines: on, ...layer, ...next(lags, freshness) };
   });
 }
 
 /** It has no layer: the address has a repair of its own, whatever has cut the node off. */
-function heldAddresses({ node, holds, isCutOff }: NodeFreshness): readonly Finding[] {
+function heldAddresses({ node, holds, isCutOff }: NodeFreshness): readonly Situation[] {
   if (holds === undefined || !isCutOff) return [];
   const { command, does } = excludeNode(node);
   return [
@@ -117,14 +114,13 @@ function heldAddresses({ node, holds, isCutOff }: NodeFreshness): readonly Findi
       title: `${node} still announces ${abbreviateNames(holds.services)}, with old Service rules`,
       found: [`${node} gets no changes from the API, but its speaker still draws traffic to it`],
       on: [node],
-      explains: explainsOn([node], ['nodes-current']),
       // The speaker there does not see the label, and would go on announcing.
       ...repairWith(`${command} && ${onMachine(node, 'kill', holds.speaker)}`, does),
     },
   ];
 }
 
-export const staleNodes: SituationRule = (_spec, { inspection }) =>
+const staleNodes: SituationRule = (_spec, { inspection }) =>
   inspection?.freshness
     ? [...findingsOf(inspection.freshness), ...inspection.freshness.nodes.flatMap(heldAddresses)]
     : [];
@@ -139,11 +135,16 @@ export const nodesCurrent: Condition = {
   id: 'nodes-current',
   title: "every node's Service rules and DNS are current",
   isReportedOnly: true,
-  check: (spec, observed) => {
-    const { freshness } = observed.inspection ?? {};
-    if (freshness === undefined) return unchecked(observed, 'freshness');
-    const problems = staleNodes(spec, observed).map((one) => problemOf(one, `${one.title}: ${one.found[0]}`));
-    if (problems.length > 0) return failedWith(problems);
+  inspects: 'freshness',
+  find: (spec, observed) =>
+    staleNodes(spec, observed).map((one) => ({
+      ...one,
+      fails: 'nodes-current',
+      detail: `${one.title}: ${one.found[0]}`,
+    })),
+  summarize: (spec, { inspection }) => {
+    const freshness = inspection?.freshness;
+    if (freshness === undefined) return unknown(NOT_CHECKED);
     const open = freshness.nodes.flatMap(({ node, errors: [error], catchingUp }) => {
       if (error !== undefined) return { node, why: `cannot check: ${error}` };
       return catchingUp === undefined ? [] : { node, why: `still catching up, because ${catchingUp}` };

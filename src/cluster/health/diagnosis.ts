@@ -6,8 +6,7 @@ import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { byBackend } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type NextStep, repairWithUp } from '../advice/next-step.ts';
-import type { SituationRule } from '../findings/finding.ts';
-import type { Note } from '../findings/notes.ts';
+import type { Finding, SituationRule } from '../findings/finding.ts';
 import { unreadHostFiles } from '../named-files/notes.ts';
 import type { Observation } from '../observed.ts';
 import { adoptedNotes } from './adopted-notes.ts';
@@ -21,8 +20,8 @@ interface Diagnosis {
   isMemberStopped(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): boolean;
   startMembers(observed: Observation, machines: readonly string[]): NextStep;
   startUnits(machine: string, units: readonly string[]): NextStep;
-  healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
-  planNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
+  healthNotes(spec: ClusterSpec, observed: Observation): readonly Finding[];
+  planNotes(spec: ClusterSpec, observed: Observation): readonly Finding[];
 }
 
 export const diagnosisFor = byBackend<Diagnosis>({

@@ -7,19 +7,13 @@ import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/addons/monitoring/alertmanager.ts';
 import { withRecordedRules } from '../../spec/settings/eviction.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import {
-  type Condition,
-  clusterProblem,
-  expectNoProblems,
-  failed,
-  NOT_CHECKED,
-  ok,
-  unchecked,
-  unknown,
-} from '../findings/condition.ts';
+import { editNotes } from '../addons/edits/notes.ts';
+import { type Condition, NOT_CHECKED, ok, unknown } from '../findings/condition.ts';
+import { failing } from '../findings/finding.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { Observation } from '../observed.ts';
 import type { ObservedKube } from '../observed-kube.ts';
+import { driftOf } from './drift.ts';
 
 /** Keys of all objects that a cluster has. Their content does not matter here. */
 const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
@@ -58,25 +52,29 @@ export const objectsPresent: Condition = {
   title: 'all objects that quorate applied exist',
   part: 'cluster-objects',
   whyNotOurs: () => "the cluster's objects are kubeadm's",
-  check: (spec, { kube }) => {
-    if (!isPresent(kube)) return unknown(NOT_CHECKED);
-    const missing = absentFrom(kube, spec);
-    return expectNoProblems(
-      [...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]), ...wrongAddresses({ kube })].map(
-        clusterProblem,
-      ),
-      `${wantedKeys(spec).length} objects`,
-    );
+  find: (spec, observed) => {
+    const { kube } = observed;
+    const missing = isPresent(kube) ? absentFrom(kube, spec) : [];
+    const failures = [...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]), ...wrongAddresses(observed)];
+    const about = { place: 'missing-objects', breaks: 'objects' } as const;
+    return [
+      ...failures.map((title) => failing('objects', title)),
+      ...driftOf(spec, observed, [
+        {
+          ...about,
+          title: 'objects of the cluster are missing',
+          found: missingObjects(spec, observed),
+          does: 'applies them; they were deleted, or are new in cluster.yaml or in this release',
+        },
+        {
+          ...about,
+          title: 'Services are at wrong addresses',
+          found: wrongAddresses(observed),
+          does: 'creates them again',
+        },
+      ]),
+      ...editNotes(observed),
+    ];
   },
-};
-
-/** Webhooks, policies and quotas can reject the pods that the control plane itself needs. */
-export const podsAdmitted: Condition = {
-  id: 'admission',
-  title: 'the API admits new pods to kube-system',
-  check: (_spec, observed) => {
-    const { inspection } = observed;
-    if (inspection?.refusal === undefined) return unchecked(observed, 'refusal');
-    return inspection.refusal === null ? ok('checked with a dry run') : failed(inspection.refusal.reason);
-  },
+  summarize: (spec, { kube }) => (isPresent(kube) ? ok(`${wantedKeys(spec).length} objects`) : unknown(NOT_CHECKED)),
 };

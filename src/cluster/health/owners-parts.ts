@@ -6,8 +6,7 @@ import { describeForeign } from '../../machines/foreign.ts';
 import { isUnitUnread, type MachineFacts } from '../../node/facts/facts.ts';
 import { isNode } from '../../spec/types.ts';
 import { allOf, inspectWith, type NextStep } from '../advice/next-step.ts';
-import { explainsOn, NEEDS_KUBELET, NEEDS_MACHINE } from '../findings/explains.ts';
-import type { Situation, SituationRule } from '../findings/finding.ts';
+import { broken, type Situation, type SituationRule } from '../findings/finding.ts';
 import type { Observation } from '../observed.ts';
 
 /** The owner's units that should run on a machine, in starting order. */
@@ -49,8 +48,13 @@ export const foreignHosts: SituationRule = (spec, { machines }) =>
     if (facts?.foreign === undefined) return [];
     const does = 'shows the refusal; correct the address in cluster.yaml, or remove the other cluster from the host';
     const about = { title: `${name} does not belong to ${spec.name}`, found: [describeForeign(facts.foreign)] };
-    const explains = explainsOn([name], NEEDS_MACHINE);
-    return [{ id: 'up-refused', ...about, explains, kind: 'inspect', does, command: 'quorate plan', machine: name }];
+    const effect = {
+      stage: 'root',
+      fails: 'machines',
+      breaks: 'machines',
+      detail: `${name} belongs to another cluster`,
+    } as const;
+    return [{ id: 'up-refused', ...about, ...effect, kind: 'inspect', does, command: 'quorate plan', machine: name }];
   });
 
 /** Disabled services of the owner, and nodes whose Node was deleted. */
@@ -68,7 +72,7 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
           ...about,
           title: `services of ${name} would not start at its next boot`,
           found,
-          explains: disabled.flatMap((unit) => explainsOn([name], ['services'], unit)),
+          covers: disabled.flatMap((unit) => broken('services', [name], unit)),
           ...startUnits(name, disabled),
         },
       ];
@@ -81,7 +85,7 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
         layer: 'kubelet',
         title: `${name} is missing in Kubernetes`,
         found: [`the kubelet of ${name} runs, but there is no such Node`],
-        explains: explainsOn([name], NEEDS_KUBELET),
+        breaks: 'nodes',
         kind: 'repair',
         does: 'restarts the kubelet, which registers its Node again; set its labels and taints afterwards',
         command: `quorate machine exec ${name} -- systemctl restart kubelet`,

@@ -1,10 +1,9 @@
 // Each machine's clock is read against this host's. If the machines agree with each other, this host is off.
 import { QuorateError } from '../../core/errors.ts';
 import { formatDuration } from '../../core/terminal/format.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../node/thresholds.ts';
 import type { Observation } from '../observed.ts';
 
-/** Tokens and leases carry times, so Kubernetes tolerates little skew. Half of etcd's warning threshold. */
-export const MAX_CLOCK_SKEW_MS = 500;
 /** Certificates are valid from five minutes before they are issued. */
 const MAX_ISSUING_SKEW_MS = 240_000;
 

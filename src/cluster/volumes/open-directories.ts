@@ -13,7 +13,7 @@ import { LOCAL_PATH_CONFIG, LOCAL_PATH_NAMESPACE, localPath } from '../../node/a
 import { LOCAL_VOLUMES_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import { isNode } from '../../spec/types.ts';
-import type { Note } from '../findings/notes.ts';
+import type { Finding } from '../findings/finding.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { KubernetesObject } from '../kube/api-types.ts';
 import { connectKube } from '../kube/connect.ts';
@@ -89,21 +89,27 @@ export async function openDirectoriesOn(
     .filter(({ path }) => directories.includes(path));
 }
 
-const ADVICE: Readonly<Record<OpenDirectory['kind'], (path: string) => Pick<Note, 'text' | 'fix'>>> = {
-  own: (path) => ({ text: `every user of the host can read the volumes in ${path}`, fix: 'quorate up' }),
+const ADVICE: Readonly<Record<OpenDirectory['kind'], (path: string) => Pick<Finding, 'title' | 'command'>>> = {
+  own: (path) => ({ title: `every user of the host can read the volumes in ${path}`, command: 'quorate up' }),
   shared: (path) => ({
-    text: `every user of the host can read the volumes in ${path}, which has other uses; give volumes a directory of their own`,
-    fix: `quorate kubectl -n ${LOCAL_PATH_NAMESPACE} edit configmap ${LOCAL_PATH_CONFIG}`,
+    title: `every user of the host can read the volumes in ${path}, which has other uses; give volumes a directory of their own`,
+    command: `quorate kubectl -n ${LOCAL_PATH_NAMESPACE} edit configmap ${LOCAL_PATH_CONFIG}`,
   }),
-  unread: (path) => ({ text: `cannot check who can read the volumes in ${path}` }),
+  unread: (path) => ({ title: `cannot check who can read the volumes in ${path}` }),
 };
 
-export function openVolumeNotes({ openVolumeDirectories: all = [] }: Observation): readonly Note[] {
+export function openVolumeNotes({ openVolumeDirectories: all = [] }: Observation): readonly Finding[] {
   const distinct = new Map(all.map((one) => [`${one.kind} ${one.path}`, one]));
   return [...distinct.values()].map(({ kind, path }) => {
     const names = all.flatMap((one) => (one.kind === kind && one.path === path ? one.machine : []));
-    const { text, ...more } = ADVICE[kind](path);
+    const { title, ...more } = ADVICE[kind](path);
     const page = 'docs/guides/storage-and-ingress.md#local-volumes';
-    return { id: 'volumes-not-private', text: `${abbreviateNames(names)}: ${text}`, ...more, more: page };
+    return {
+      id: 'volumes-not-private',
+      severity: 'note',
+      title: `${abbreviateNames(names)}: ${title}`,
+      ...more,
+      more: page,
+    };
   });
 }

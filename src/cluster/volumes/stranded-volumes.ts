@@ -1,6 +1,6 @@
 // The applications that wait for a volume which is still attached to a dead node.
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import type { Note } from '../findings/notes.ts';
+import type { Note } from '../findings/views.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { podName } from '../pods/pods.ts';
 import { describeWorkload, workloadOf } from '../pods/stale-pods.ts';

@@ -1,6 +1,6 @@
 // The limits of the cluster, as of one full inspection.
 
-import type { Note } from '../../cluster/findings/notes.ts';
+import { type Note, noteOf } from '../../cluster/findings/views.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { readReports } from '../../diagnosis/gather/reports.ts';
@@ -18,7 +18,10 @@ export interface Limits {
 /** Throws only ABORTED. */
 export async function readLimits(ctx: Context, fleet: Fleet, whole: Observation): Promise<Limits> {
   const reports = await readReports(ctx, fleet, whole, false);
-  return { headroom: headroomOf(fleet.spec, whole, reports), notes: limitNotes(fleet.spec, whole, reports) };
+  return {
+    headroom: headroomOf(fleet.spec, whole, reports),
+    notes: limitNotes(fleet.spec, whole, reports).map(noteOf),
+  };
 }
 
 export function withLimits(picture: ClusterState, { headroom, notes }: Limits): ClusterState {

@@ -2,7 +2,7 @@
 
 import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { RunSummary } from '../../change/records/run-report.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../cluster/findings/views.ts';
 import type { StatusReport } from '../../cluster/status/status.ts';
 import type { Headroom } from '../../diagnosis/reports/types.ts';
 
@@ -19,7 +19,7 @@ export interface ClusterState {
   /** Load balancers; empty with an external one. */
   readonly balancers: readonly string[];
   /** Problems and their fixes, the most severe first. */
-  readonly situations: readonly Situation[];
+  readonly situations: readonly PublishedSituation[];
   /** Absent without monitoring, or when Prometheus does not answer. */
   readonly alerts?: readonly Alert[];
 }

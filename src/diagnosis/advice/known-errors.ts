@@ -3,10 +3,10 @@
 import { type NextStep, onMachine, repairWith } from '../../cluster/advice/next-step.ts';
 import { nodeRepair } from '../../cluster/advice/node-repair.ts';
 import type { Situation } from '../../cluster/findings/finding.ts';
+import { damagedMember } from '../../cluster/health/etcd/members.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { evidenceOf, isDamagedDatabase } from '../../cluster/view/evidence.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { damagedMember } from '../rules/member-situations.ts';
 
 const UNIT = 'containerd.service';
 /** The kubelet's CPU manager, memory manager and pod allocations all end their error so. */

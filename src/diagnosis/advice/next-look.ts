@@ -1,16 +1,15 @@
 // For a problem without a known repair: the command that shows most about it. Pure.
 
 import { kubectl } from '../../cluster/admission/admission-fix.ts';
-import type { NextStep } from '../../cluster/advice/next-step.ts';
-import { inspectWith, onMachine, onMachines } from '../../cluster/advice/next-step.ts';
-import type { ConditionId, ConditionProblem } from '../../cluster/findings/condition.ts';
+import { inspectWith, type NextStep, onMachine, onMachines } from '../../cluster/advice/next-step.ts';
+import type { ConditionId } from '../../cluster/findings/needs.ts';
 import { hasJustStarted, isRecent } from '../../cluster/findings/starting.ts';
+import type { ConditionProblem } from '../../cluster/findings/views.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { FIND_MACHINE } from '../../cluster/view/evidence.ts';
 import { isPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
-import { loadBalancers } from '../../spec/types.ts';
+import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
 
 const LOGS: Readonly<Partial<Record<ConditionId, string>>> = {
   'etcd-history': 'etcd',

@@ -1,12 +1,12 @@
 // Gives each symptom the advice that follows from where its evidence lies (cluster/advice/remedies.ts). Pure.
 
+import { inspectWith, onMachine } from '../../cluster/advice/next-step.ts';
 import { nodeRepair, whyNotRepairable } from '../../cluster/advice/node-repair.ts';
 import { changes, cheapestRemedy, type Place } from '../../cluster/advice/remedies.ts';
-import type { ConditionProblem } from '../../cluster/findings/condition.ts';
 import { placeOfError } from '../../cluster/findings/error-places.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/finding.ts';
+import { machinesOf, type Situation } from '../../cluster/findings/finding.ts';
 import { damageTo, type MachineInput, machineInputs, RESTORE_FILES } from '../../cluster/findings/machine.ts';
+import type { ConditionProblem } from '../../cluster/findings/views.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { isDamagedImage, isDamagedStore } from '../../cluster/pods/sandbox-failures.ts';
 import { clusterView } from '../../cluster/view/view.ts';
@@ -20,7 +20,7 @@ import { type FoundCause, type Hosts, hostSettings, NO_HOSTS } from '../causes/h
 import { fold } from '../fold.ts';
 import { remainingProblems } from '../unexplained.ts';
 import { isVoteNeeded, type LastResort } from './last-resort.ts';
-import { errorsOf, isSymptom, type SuspectReport } from './suspects.ts';
+import { errorsOf, isSymptom, type SuspectReport, symptomsOf } from './suspects.ts';
 
 interface Findings {
   readonly situations: readonly Situation[];
@@ -98,7 +98,7 @@ function evidenceFor(
   // Other evidence says what was probed, and only an error says why that failed.
   const error = situation.id === 'services-unreachable' ? undefined : placeOfError(input.facts, errors);
   const ofError = error && { place: error.place, found: [`the error is about ${error.about}${survival(error.place)}`] };
-  if (error?.place === 'node-state') return ofError;
+  if (error?.place === 'node-state' || (error && error.place !== 'network' && cause?.isWeak)) return ofError;
   return ofSetting ?? ofError ?? (situation.id === 'node-cut-off' ? { place: 'network', found: [] } : undefined);
 }
 
@@ -122,7 +122,7 @@ function blamedNode(observed: Observation, situation: Situation): string | undef
 
 /** The node with the damaged image, or the only one on which an add-on fails that works elsewhere. */
 function nodeOfAddon({ inspection }: Observation, situation: Situation): string | undefined {
-  const trouble = inspection?.workloads?.[situation.explains[0]?.subject ?? ''];
+  const trouble = inspection?.workloads?.[situation.subject ?? ''];
   if (trouble === undefined) return undefined;
   const isEverywhere = situation.machines === undefined && trouble.nodes.length > 1;
   if (isDamagedImage(trouble.reason) && !isEverywhere) return trouble.nodes[0];
@@ -148,6 +148,13 @@ function advise(
   suspects: readonly SuspectReport[],
 ): Situation {
   if (evidence?.cause?.fix !== undefined) return situation;
+  const { cause } = evidence ?? {};
+  // Without a cause, the advice for a lost connection is a guess.
+  if (cause?.show && (cause.isWeak || symptomsOf([situation]).isNetwork)) {
+    const step = inspectWith(onMachine(cause.machine, ...cause.show.argv), cause.show.does);
+    const found = `${cause.machine} differs from its healthy peers in its ${cause.area}: ${cause.text}`;
+    return { ...situation, found: [...situation.found, found], ...step };
+  }
   const placed = evidence
     ? { ...situation, place: evidence.place, found: [...situation.found, ...evidence.found] }
     : situation;

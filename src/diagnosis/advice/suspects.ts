@@ -1,9 +1,8 @@
 // Machines that are broken for a reason that no rule knows: how they differ from their peers, and the last resorts.
 
 import { isInApi } from '../../cluster/advice/remedies.ts';
-import type { Problem } from '../../cluster/findings/condition.ts';
-import type { Situation, SituationId } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/finding.ts';
+import { machinesOf, type Situation, type SituationId } from '../../cluster/findings/finding.ts';
+import type { ConditionProblem } from '../../cluster/findings/views.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
@@ -37,7 +36,7 @@ export const isSymptom = ({ id, kind, place }: Situation): boolean =>
 export function pathSuspects(
   spec: ClusterSpec,
   situations: readonly Situation[],
-  unexplained: readonly Problem[],
+  unexplained: readonly ConditionProblem[],
 ): readonly string[] {
   return [
     ...suspectNames(situations, unexplained).slice(0, MOST_SUSPECTS),
@@ -46,7 +45,10 @@ export function pathSuspects(
 }
 
 /** The machines with a symptom, or with a problem that no situation explains. Pure. */
-export function suspectNames(situations: readonly Situation[], unexplained: readonly Problem[]): readonly string[] {
+export function suspectNames(
+  situations: readonly Situation[],
+  unexplained: readonly ConditionProblem[],
+): readonly string[] {
   const withSymptom = situations.filter(isSymptom).flatMap(machinesOf);
   return [...new Set([...withSymptom, ...unexplained.flatMap(({ machines }) => machines)])];
 }
@@ -61,7 +63,7 @@ export function machinesToCompare(
   spec: ClusterSpec,
   observed: Observation,
   situations: readonly Situation[],
-  unexplained: readonly Problem[],
+  unexplained: readonly ConditionProblem[],
 ): ComparedMachines {
   const view = clusterView(spec, observed);
   const reached = spec.machines.filter(({ name }) => observed.machines[name]?.facts !== undefined);
@@ -83,5 +85,8 @@ const NO_RESPONSE = /time(d )?out|deadline exceeded|stopped posting|does not res
 export function symptomsOf(situations: readonly Situation[]): Symptoms {
   const text = situations.map(errorsOf).join('\n');
   const isNetwork = situations.some(({ id }) => OF_NETWORK.includes(id)) || LOST_CONNECTION.test(text);
-  return { text, isNetwork, isUnresponsive: NO_RESPONSE.test(text) };
+  const components = situations.flatMap(({ layer }) =>
+    layer === 'runtime' ? 'containerd' : layer === 'kubelet' ? 'kubelet' : [],
+  );
+  return { text, isNetwork, isUnresponsive: NO_RESPONSE.test(text), components };
 }

@@ -5,9 +5,10 @@ import { describeEdit, type ObjectEdit, restoreCommand } from '../../cluster/add
 import { admissionFix } from '../../cluster/admission/admission-fix.ts';
 import type { BlockedWrite } from '../../cluster/admission/blocked-writes.ts';
 import { repairWithUp } from '../../cluster/advice/next-step.ts';
-import type { ConditionId, Problem } from '../../cluster/findings/condition.ts';
-import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from '../../cluster/findings/explains.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
+import { broken, type Finding, type Situation } from '../../cluster/findings/finding.ts';
+import type { ConditionId } from '../../cluster/findings/needs.ts';
+import { type ConditionProblem, type Explanation, explanationsOf } from '../../cluster/findings/views.ts';
+import { NETWORK_AGENT } from '../../cluster/health/addons.ts';
 import { addonKey, objectOfKey } from '../../cluster/kube/addons.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { lacksReadyReplicas, workloadKey } from '../../cluster/pods/pod-trouble.ts';
@@ -17,7 +18,6 @@ import { abbreviateNames } from '../../core/text.ts';
 import { addonGroups } from '../../node/addons/index.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Cause } from '../fold.ts';
-import { NETWORK_AGENT } from '../rules/workload-situations.ts';
 import { unexplainedProblems } from '../unexplained.ts';
 
 type Situations = readonly Situation[];
@@ -38,14 +38,19 @@ function covers(explanations: readonly Explanation[], condition: ConditionId, su
 }
 
 /** True if the situation only shows more about a problem that the explanations cover. */
-function onlyInspects({ kind, explains: [main] }: Situation, explanations: readonly Explanation[]): boolean {
-  return kind === 'inspect' && main?.conditions.some((one) => covers(explanations, one, main.subject)) === true;
+function onlyInspects(situation: Situation, explanations: readonly Explanation[]): boolean {
+  const [main] = explanationsOf(situation);
+  return (
+    situation.kind === 'inspect' && main?.conditions.some((one) => covers(explanations, one, main.subject)) === true
+  );
 }
 
 /** True unless the situation has found a cause on a machine. */
-export function isAboveMachines({ id, layer, kind, explains }: Situation): boolean {
+export function isAboveMachines(situation: Situation): boolean {
+  const { id, layer, kind } = situation;
   if (id === 'addon-broken' || id === 'services-unreachable') return true;
-  if (id === 'node-broken' && kind === 'inspect' && layer !== 'machine' && !covers(explains, 'nodes')) return true;
+  if (id === 'node-broken' && kind === 'inspect' && layer !== 'machine' && !covers(explanationsOf(situation), 'nodes'))
+    return true;
   return layer === 'pod-network' && id !== 'changed-by-hand';
 }
 
@@ -55,9 +60,10 @@ const BLOCKED_TITLES: Readonly<Record<BlockedWrite['purpose'], string>> = {
   pods: 'the pods of add-ons',
 };
 
-function explainedByBlock({ purpose, subject }: BlockedWrite): readonly Explanation[] {
-  if (purpose === 'nodes') return [];
-  return explainsAll(purpose === 'election' ? ['leases', 'control-plane-pods'] : ['addons', 'monitoring'], subject);
+function brokenByBlock({ purpose, subject }: BlockedWrite): readonly Finding[] {
+  return purpose === 'nodes'
+    ? []
+    : broken(purpose === 'election' ? 'control-plane-pods' : 'addons', undefined, subject);
 }
 
 function lacksNetworkAgent({ kube }: Observation): boolean {
@@ -73,10 +79,7 @@ export function blockedWrites(observed: Observation, situations: Situations): re
   const names = [...new Set(blockers.map(({ resource, name }) => `${resource}/${name}`))];
   const workloads = blocked.flatMap(({ purpose, subject = '' }) => (purpose === 'pods' ? [subject.split(/[ /]/)] : []));
   const stopsNetwork = workloads.some(([, , name = '']) => NETWORK_AGENT.test(name)) && lacksNetworkAgent(observed);
-  const explains = [
-    ...blocked.flatMap(explainedByBlock),
-    ...(stopsNetwork ? explainsAll([...NEEDS_POD_NETWORK, 'pod-starts', 'nodes-current', 'dns-spread']) : []),
-  ];
+  const effects = [...blocked.flatMap(brokenByBlock), ...(stopsNetwork ? broken('pod-network') : [])];
   const cause: Situation = {
     id: first.purpose === 'pods' ? 'pods-refused' : 'writes-blocked',
     title: `${names.join(' and ')} ${names.length === 1 ? 'blocks' : 'block'} ${first.isOfWebhook ? "the webhook's own pods" : BLOCKED_TITLES[first.purpose]}`,
@@ -84,7 +87,7 @@ export function blockedWrites(observed: Observation, situations: Situations): re
       ...new Set(blocked.map(({ reason }) => reason)),
       `blocked: ${abbreviateNames(blocked.map(({ what }) => what))}`,
     ],
-    explains,
+    covers: effects,
     place: 'users-objects',
     ...admissionFix(blockers, {
       namespaces: workloads.map(([, namespace = '']) => namespace),
@@ -96,45 +99,46 @@ export function blockedWrites(observed: Observation, situations: Situations): re
     if (one.id === 'pods-refused')
       return names.includes(`${refusedBy?.resource}/${refusedBy?.name}`) || inspection?.refusal?.isTimeout === true;
     if (stopsNetwork && needsPodNetwork(one)) return true;
-    return one.explains[0]?.subject !== undefined && onlyInspects(one, explains);
+    return explanationsOf(one)[0]?.subject !== undefined && onlyInspects(one, explanationsOf(cause));
   };
   const mayFollow = (one: Situation) =>
     one.layer === 'kubelet' || one.layer === 'static-pods' || one.id === 'changed-by-hand' || isAboveMachines(one);
   // Whether a node is NotReady for another reason shows only once it can report again.
   const blocksNodes = blocked.some(({ purpose }) => purpose === 'nodes');
-  const isUnreported = ({ kind, layer, explains: [main] }: Situation) =>
-    kind === 'inspect' && layer === 'kubelet' && main?.conditions.includes('nodes');
+  const isUnreported = ({ kind, layer, breaks }: Situation) =>
+    kind === 'inspect' && layer === 'kubelet' && breaks === 'nodes';
   const symptoms = situations.filter((one) => isSymptom(one) || (blocksNodes && isUnreported(one)));
   return [causing(cause, symptoms, mayFollow)];
 }
 
-/** By add-on: what can fail with it, besides its pods and its own check. */
-const NEEDS_ADDON: Readonly<Record<string, readonly ConditionId[]>> = {
-  networking: ['pod-network', 'pod-starts', 'service-access', 'nodes-current'],
-  dns: ['service-access', 'nodes-current'],
-  access: ['kubelets'],
-  policies: ['pod-network', 'service-access', 'addons', 'monitoring'],
+/** By add-on: what it is for, besides its pods and its own check. */
+const PURPOSES: Readonly<Record<string, ConditionId>> = {
+  networking: 'pod-network',
+  dns: 'service-access',
+  access: 'kubelets',
+  policies: 'pod-network',
 };
 
-function explainedByEdit(
+function brokenByEdit(
   spec: ClusterSpec,
   observed: Observation,
   { key, addon }: Pick<ObjectEdit, 'key' | 'addon'>,
-): readonly Explanation[] {
+): readonly Finding[] {
   const object = objectOfKey(key);
   // An object that has lost its label counts as missing.
-  const missing = ifPresent(observed.kube)?.addons[key] === undefined ? explainsAll(['objects']) : [];
+  const missing = ifPresent(observed.kube)?.addons[key] === undefined ? broken('objects') : [];
   if (object.kind === 'PodDisruptionBudget') return missing;
   const affected =
     object.apiVersion === 'apps/v1' ? [object] : (addonGroups(spec, { caCertificate: '' })[addon] ?? []).flat();
   const pods = affected.flatMap(({ kind, metadata: { name, namespace = '' } }) =>
     kind === 'Deployment' || kind === 'DaemonSet'
-      ? explainsAll(['addons', 'monitoring'], workloadKey({ kind, namespace, name }))
+      ? broken('addons', undefined, workloadKey({ kind, namespace, name }))
       : [],
   );
-  const checks = ADDON_CHECKS.flatMap((check) => (check.addon === addon ? check.id : []));
-  const spread = addon === 'dns' && object.kind === 'Deployment' ? explainsAll(['dns-spread']) : [];
-  return [...missing, ...pods, ...spread, ...explainsAll([...checks, ...(NEEDS_ADDON[addon] ?? [])])];
+  const checks = ADDON_CHECKS.flatMap((check) => (check.addon === addon ? broken(check.id) : []));
+  const purpose = PURPOSES[addon];
+  const spread = addon === 'dns' && object.kind === 'Deployment' ? broken('dns-spread') : [];
+  return [...missing, ...pods, ...spread, ...checks, ...(purpose ? broken(purpose) : [])];
 }
 
 /** A deleted object breaks what an edit of it can break. */
@@ -150,7 +154,8 @@ export function deletedObjects(spec: ClusterSpec, observed: Observation, situati
       .filter(isGone)
       .map((key) => ({ key, addon })),
   );
-  const explains = gone.flatMap((one) => explainedByEdit(spec, observed, one));
+  const effects = gone.flatMap((one) => brokenByEdit(spec, observed, one));
+  const explains = effects.flatMap(explanationsOf);
   const isNetwork = gone.some(({ addon }) => addon === 'networking');
   const others = situations.filter((one) => one !== finding);
   const symptoms = others.filter(
@@ -158,7 +163,7 @@ export function deletedObjects(spec: ClusterSpec, observed: Observation, situati
       (isNetwork && needsPodNetwork(one) && one.kind === 'inspect') ||
       (isAboveMachines(one) && onlyInspects(one, explains)),
   );
-  const cause = { ...finding, explains: [...finding.explains, ...explains] };
+  const cause = { ...finding, covers: [...(finding.covers ?? []), ...effects] };
   return [{ ...causing(cause, symptoms, isAboveMachines), replaces: [finding] }];
 }
 
@@ -169,12 +174,15 @@ export function editedObjects(spec: ClusterSpec, observed: Observation, situatio
   const open = unexplainedProblems(spec, observed, causes);
   const problemsOf = (explanations: readonly Explanation[]) =>
     open.filter(({ condition, subject }) => covers(explanations, condition, subject));
-  const possible = edits.filter((edit) => problemsOf(explainedByEdit(spec, observed, edit)).length > 0);
+  const possible = edits.filter(
+    (edit) => problemsOf(brokenByEdit(spec, observed, edit).flatMap(explanationsOf)).length > 0,
+  );
   // Added fields are the user's, so they are suspected only if no shipped field has changed.
   const changed = possible.filter((edit) => edit.changed.length > 0);
   const suspects = changed.length > 0 ? changed : possible;
   if (suspects.length === 0) return [];
-  const explains = suspects.flatMap((edit) => explainedByEdit(spec, observed, edit));
+  const effects = suspects.flatMap((edit) => brokenByEdit(spec, observed, edit));
+  const explains = effects.flatMap(explanationsOf);
   const cause: Situation = {
     id: 'addon-broken',
     title: `${suspects.length === 1 ? 'an object that quorate ships was' : 'objects that quorate ships were'} edited`,
@@ -183,7 +191,7 @@ export function editedObjects(spec: ClusterSpec, observed: Observation, situatio
       ...suspects.map(describeEdit),
       ...problemsOf(explains).map(({ title, text }) => `failed: ${title}: ${text}`),
     ],
-    explains,
+    covers: effects,
     place: 'edited-objects',
     ...repairWithUp('undoes these edits; to keep an edit, correct it with quorate kubectl edit instead'),
     command: restoreCommand(suspects),
@@ -201,7 +209,7 @@ export function editedObjects(spec: ClusterSpec, observed: Observation, situatio
 }
 
 /** An edit affects all nodes alike, unless its rollout has stopped at the first pod. */
-function isOfOneMachine(problems: readonly Problem[]): boolean {
+function isOfOneMachine(problems: readonly ConditionProblem[]): boolean {
   const isOnly = (name: string) =>
     problems.every(({ machines, subject }) => subject === undefined && machines.length <= 2 && machines.includes(name));
   return problems[0]?.machines.some(isOnly) === true;

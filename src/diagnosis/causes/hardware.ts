@@ -1,12 +1,8 @@
 // A bad disk or link makes components look broken. It is reported first, with those findings as its consequences.
 
-import type { Situation, SituationId, SituationRule } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/finding.ts';
-import { slowDisks, stalledDisks } from '../../cluster/health/hardware/disks.ts';
+import { machinesOf, type Situation, type SituationId } from '../../cluster/findings/finding.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
-import type { Cause } from '../fold.ts';
-import { titlesOf } from '../fold.ts';
-import { faultyLinks } from '../rules/links.ts';
+import { type Cause, titlesOf } from '../fold.ts';
 
 const CAUSES: readonly SituationId[] = ['disk-stalled', 'link-faulty', 'disk-slow'];
 const SYMPTOMS: readonly SituationId[] = [
@@ -18,9 +14,6 @@ const SYMPTOMS: readonly SituationId[] = [
   'api-server-trouble',
   'load-balancer-trouble',
 ];
-
-export const hardwareFaults: SituationRule = (spec, observed) =>
-  [stalledDisks, faultyLinks, slowDisks].flatMap((rule) => rule(spec, observed));
 
 export const isHardwareFault = ({ id }: Situation): boolean => CAUSES.includes(id);
 

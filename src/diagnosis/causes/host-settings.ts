@@ -1,16 +1,15 @@
 // Turns a setting of machines that explains symptoms into one finding, with one fix for all machines that have it.
 
 import { onMachines, repairWith } from '../../cluster/advice/next-step.ts';
-import type { ConditionId, ConditionProblem } from '../../cluster/findings/condition.ts';
-import { explainsAll, explainsOn } from '../../cluster/findings/explains.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/finding.ts';
+import { broken, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import type { ConditionId } from '../../cluster/findings/needs.ts';
+import type { ConditionProblem } from '../../cluster/findings/views.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isSymptom, symptomsOf } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
-import { type HostCause, hostCauses, podStoppers } from '../peers/causes.ts';
+import { byStrength, type HostCause, hostCauses, podStoppers } from '../peers/causes.ts';
 import type { Profile } from '../peers/compare.ts';
 import { isProfile, type ProfileReading, peersOf } from '../peers/gather.ts';
 
@@ -51,7 +50,7 @@ export function hostsOf(
     causesOf: (symptom) => {
       const names = machinesOf(symptom);
       if (names.length === 0) return causesOn(all, symptom).filter(({ isFault, isNamed }) => isFault && isNamed);
-      return causesOn(names, symptom).toSorted((a, b) => Number(b.isNamed) - Number(a.isNamed));
+      return causesOn(names, symptom).toSorted(byStrength);
     },
     sharing: (cause, symptom) =>
       causesOn(cause.isFault ? all : machinesOf(symptom), symptom).flatMap((one) =>
@@ -116,7 +115,7 @@ function ofProblems(problems: readonly ConditionProblem[], hosts: Hosts): readon
       title: `the check "${title}" fails`,
       found: [text],
       machines,
-      explains: explainsOn(machines, [condition]),
+      fails: condition,
     };
     const cause = machines.length > 0 ? hosts.causesOf(situation)[0] : undefined;
     return cause && (cause.isNamed || isNetwork) ? { situation, cause } : [];
@@ -127,8 +126,7 @@ const INSPECT = { kind: 'inspect', command: 'quorate doctor', does: 'shows what 
 
 function stoppedPods({ machine }: FoundCause): Situation {
   const found = ['running pods are not affected'];
-  const explains = explainsOn([machine], ['pod-starts']);
-  return { ...INSPECT, id: 'node-broken', title: `${machine} cannot start pods`, found, machine, explains };
+  return { ...INSPECT, id: 'node-broken', title: `${machine} cannot start pods`, found, machine, breaks: 'pod-starts' };
 }
 
 function causeOf(group: readonly Required<Explained>[], hosts: Hosts): SettingCause {
@@ -145,9 +143,9 @@ function causeOf(group: readonly Required<Explained>[], hosts: Hosts): SettingCa
     ...(cause.fix && repairWith(onMachines(machines, ...cause.fix.argv), cause.fix.does)),
   };
   // Each node has pods that others use, such as CoreDNS.
-  const reach = symptomsOf([situation]).isNetwork ? explainsAll(['service-access']) : [];
+  const reach = symptomsOf([situation]).isNetwork ? broken('service-access') : [];
   return {
-    finding: { ...finding, explains: [...finding.explains, ...reach] },
+    finding: { ...finding, covers: [situation, ...reach] },
     replaces: [situation],
     symptoms: more.map((one) => one.situation),
     setting: cause,

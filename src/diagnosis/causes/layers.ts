@@ -1,23 +1,23 @@
 // Keeps the lowest broken layer of each machine, and lists what is broken above it as its consequences.
 
-import type { Finding, Situation } from '../../cluster/findings/finding.ts';
-import { LAYERS, machinesOf } from '../../cluster/findings/finding.ts';
+import { LAYERS, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import { explanationsOf } from '../../cluster/findings/views.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 import { isHardwareFault } from './hardware.ts';
 
-const rankOf = ({ layer = 'machine' }: Finding): number => LAYERS.indexOf(layer);
+const rankOf = ({ layer = 'machine' }: Situation): number => LAYERS.indexOf(layer);
 
 /** The machines whose fault could explain a finding on `own`. Its own are the most likely. */
-function brokenFor(own: readonly string[], lowest: ReadonlyMap<string, Finding>): readonly string[] {
+function brokenFor(own: readonly string[], lowest: ReadonlyMap<string, Situation>): readonly string[] {
   if (own.length > 0 && own.every((name) => lowest.has(name))) return own;
   return [...lowest].flatMap(([name, { isLocal }]) => (isLocal ? [] : name));
 }
 
 /** Within a layer, the earlier finding is the cause. The order of the others is kept. */
-export function lowestLayers(findings: readonly Finding[]): readonly Cause[] {
-  const lowest = new Map<string, Finding>();
-  const causesOf = new Map<Finding, readonly Finding[]>();
+export function lowestLayers(findings: readonly Situation[]): readonly Cause[] {
+  const lowest = new Map<string, Situation>();
+  const causesOf = new Map<Situation, readonly Situation[]>();
   for (const finding of findings.filter(({ layer }) => layer).sort((a, b) => rankOf(a) - rankOf(b))) {
     const machines = machinesOf(finding);
     const { on = machines, isContained, layer } = finding;
@@ -34,7 +34,7 @@ export function lowestLayers(findings: readonly Finding[]): readonly Cause[] {
 }
 
 /** What has no layer cannot be repaired on a machine with a known fault. Hardware faults list it instead. */
-export function knownFaults(faults: readonly Finding[], others: readonly Finding[]): readonly Cause[] {
+export function knownFaults(faults: readonly Situation[], others: readonly Situation[]): readonly Cause[] {
   return faults
     .filter((fault) => fault.machine !== undefined && !isHardwareFault(fault))
     .map((finding) => ({
@@ -48,7 +48,7 @@ export function expiredCauses(situations: readonly Situation[]): readonly Cause[
   return situations
     .filter(({ id }) => id === 'certificates-expired')
     .map((finding) => {
-      const expired = finding.explains.flatMap(({ machines = [] }) => machines);
+      const expired = explanationsOf(finding).flatMap(({ machines = [] }) => machines);
       const isStopped = (one: Situation) => isSymptom(one) || one.id === 'no-leader-elected';
       return { finding, symptoms: situations.filter((one) => isStopped(one) && expired.includes(one.machine ?? '')) };
     });

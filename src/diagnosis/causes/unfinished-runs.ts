@@ -2,10 +2,7 @@
 
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
 import { repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
-import { explainsAll, explainsOn, NEEDS_MACHINE } from '../../cluster/findings/explains.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/finding.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
+import { broken, type Finding, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
 import { hasJustStarted } from '../../cluster/findings/starting.ts';
 import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
 import type { Observation } from '../../cluster/observed.ts';
@@ -30,7 +27,8 @@ function unfinishedRuns(spec: ClusterSpec, observed: Observation, reboots: Reboo
     title: `${what} of ${abbreviateNames(machines)} is in progress, or was interrupted`,
     found: machines.map((name) => `${name} is still out of service`),
     machines,
-    explains: [...explainsOn(machines, [...NEEDS_MACHINE, 'services', 'pod-starts']), ...explainsAll(['dns-spread'])],
+    breaks: 'machines' as const,
+    covers: broken('dns-spread'),
   });
   const reboot = repairWith(
     `quorate machine reboot ${rebooting.join(' ')}${isRepair ? ' --repair' : ''}`,
@@ -69,7 +67,7 @@ export function withUnfinishedRuns(
       ? {
           ...obstacle,
           found: [...obstacle.found, `${run.title}; after this fix, quorate diagnose says how to finish it`],
-          explains: [...obstacle.explains, ...run.explains],
+          covers: [...(obstacle.covers ?? []), run],
         }
       : { ...run, found: [...run.found, ...unsolved.flatMap(({ found }) => found)], ...(lastError && { lastError }) };
     const precedes = (one: Situation) => traces.includes(one) || one.kind === 'inspect';
@@ -89,7 +87,7 @@ function isRepairDue(reboots: RebootProgress, { machine = '' }: Situation, obser
 }
 
 /** These notes would give a second command for a machine of an unfinished reboot. */
-export function withoutRebootNotes(reboots: RebootProgress, notes: readonly Note[]): readonly Note[] {
+export function withoutRebootNotes(reboots: RebootProgress, notes: readonly Finding[]): readonly Finding[] {
   return notes.filter(
     ({ id, machine = '' }) =>
       (id !== 'reboot-unfinished' && id !== 'node-down') || reboots.get(machine)?.stage !== 'started',

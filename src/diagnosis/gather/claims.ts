@@ -7,6 +7,7 @@ import { objectPath } from '../../cluster/kube/resources.ts';
 import { timeOf } from '../../cluster/pods/pod-trouble.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { isErrorLine, withoutHeader } from '../../machines/last-error.ts';
+import { UNTRIED } from '../reports/blame.ts';
 import type { Claim } from '../reports/types.ts';
 
 const PAGE = 300;
@@ -76,16 +77,18 @@ export async function namespaceClaims(kube: KubeClient, nowMs: number): Promise<
 }
 
 export function schedulingClaims(pending: readonly V1Pod[], nowMs: number): readonly Claim[] {
-  return pending.flatMap(({ metadata, status }) => {
+  return pending.flatMap(({ metadata, spec, status }) => {
     const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
-    if (scheduled?.status !== 'False' || scheduled.reason === 'SchedulingGated' || metadata?.deletionTimestamp)
-      return [];
+    const isIgnored = scheduled === undefined && !spec?.nodeName && spec?.schedulerName === 'default-scheduler';
+    const isRefused = scheduled?.status === 'False' && scheduled.reason !== 'SchedulingGated';
+    if (!(isIgnored || isRefused) || metadata?.deletionTimestamp) return [];
+    const message = isIgnored ? UNTRIED : (scheduled?.message ?? '');
     return {
       reporter: 'default-scheduler',
       subject: { kind: 'Pod', namespace: metadata?.namespace, name: metadata?.name ?? '' },
       reason: 'FailedScheduling',
-      message: (scheduled.message ?? '').replace(/ (no new claims to deallocate, )?preemption: .*/s, ''),
-      ...standing(msOf(scheduled.lastTransitionTime), nowMs),
+      message: message.replace(/ (no new claims to deallocate, )?preemption: .*/s, ''),
+      ...standing(msOf(scheduled?.lastTransitionTime ?? metadata?.creationTimestamp), nowMs),
     };
   });
 }

@@ -21,8 +21,9 @@ const SUBJECTS_PER_CAUSE = 3;
 const SETTLE_MS = 15_000;
 /** A message that names no culprit may only say that something takes time. */
 const UNBLAMED_SETTLE_MS = 120_000;
-/** Where nothing else shows that it holds, it must have been repeated this recently. */
-const FRESH_MS = 90_000;
+/** For an object that does not show whether it is stuck. client-go repeats a frequent event only every 300 s. */
+const FRESH_MS = 330_000;
+
 /** Conflicts and stale caches end at the next attempt. */
 const PASSING = /object has been modified|cache is out of date|is being terminated|already exists|to sync \w+ cache/;
 
@@ -38,7 +39,7 @@ export async function verifyClaims(
   const due = blamed.filter(({ claim, blame }) => isDue(claim, blame, observed.takenAtMs));
   const causes = groupBy(
     due.toSorted((a, b) => rankOf(a.blame) - rankOf(b.blame) || b.claim.lastMs - a.claim.lastMs),
-    ({ claim, blame }) => `${claim.reporter} ${blame ? `${blame.kind} ${blame.name}` : claim.reason}`,
+    ({ claim, blame }) => `${claim.reporter} ${causeOf(claim, blame)}`,
   );
   const checked = await mapLimit([...causes.values()].slice(0, CAUSES), 4, async (same) => {
     const bySubject = groupBy(same, ({ claim }) => JSON.stringify(claim.subject));
@@ -46,6 +47,12 @@ export async function verifyClaims(
     return Promise.all(newest.map(({ claim }) => verify(kube, spec, observed, claim)));
   });
   return escapeControlCharacters(checked.flat().filter((one) => one !== undefined));
+}
+
+/** The scheduler's messages differ with the nodes that a pod may use. */
+function causeOf({ reason, message }: Claim, blame: Blame | undefined): string {
+  if (blame === undefined) return reason;
+  return blame.kind === 'nodes' ? message : `${blame.kind} ${blame.name}`;
 }
 
 /** What concerns the whole cluster is checked first. */
@@ -59,7 +66,7 @@ function isDue(
   blame: Blame | undefined,
   nowMs: number,
 ): boolean {
-  const isSlow = blame === undefined || blame.kind === 'finalizer';
+  const isSlow = blame === undefined || blame.kind === 'finalizer' || blame.kind === 'scheduler';
   if (subject === undefined) return !isSlow && rankOf(blame) === 0;
   if (blame !== undefined) return nowMs - firstMs > scaled(isSlow ? 4 * SETTLE_MS : SETTLE_MS);
   const isApplications =
@@ -94,8 +101,6 @@ async function verify(
   const blame = blameIn(claim.message);
   const culprit = blame && (await findCulprit({ kube, spec, observed, claim, subject }, blame));
   if (blame !== undefined && culprit === undefined) return undefined;
-  if (blame === undefined && !isFresh && subject.refusal === undefined && claim.subject?.kind !== 'Node')
-    return undefined;
   const isInfrastructure =
     subject.work === 'open' && ['Node', 'Service', 'Endpoints'].includes(claim.subject?.kind ?? '');
   return {

@@ -1,15 +1,17 @@
 // Gathers evidence. What has been judged so far decides what is read next.
 
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
+import { machinesOf, severityOf } from '../../cluster/findings/finding.ts';
+import { displacedNetworkNotes, podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { MachineSpec } from '../../spec/types.ts';
 import { machinesToCompare, pathSuspects, suspectNames } from '../advice/suspects.ts';
 import { hostsOf } from '../causes/host-settings.ts';
 import type { Evidence } from '../evidence.ts';
 import { judge } from '../judge.ts';
 import { readProfiles } from '../peers/gather.ts';
+import { hazardNotes } from '../peers/notes.ts';
 import type { Reports } from '../reports/types.ts';
 import { readLogs } from './logs.ts';
 import { probe } from './probes.ts';
@@ -32,8 +34,6 @@ export async function gatherQuickly(ctx: Context, fleet: Fleet, observed: Observ
 export interface FullEvidence extends Evidence {
   readonly reports: Reports;
   readonly reboots: RebootProgress;
-  /** The machines that the others were compared with. */
-  readonly healthy: readonly MachineSpec[];
 }
 
 /** For `diagnose` and stalled waits: also paths, logs and host settings. Throws only ABORTED. */
@@ -41,10 +41,12 @@ export async function gatherAll(ctx: Context, fleet: Fleet, observed: Observatio
   const { spec } = fleet;
   const first = judge(spec, { observed });
   prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, first.situations, first.unexplained));
-  const [probes, reports, reboots] = await Promise.all([
+  const [probes, reports, reboots, ...ofNodes] = await Promise.all([
     probe(ctx, fleet, observed, pathSuspects(spec, first.situations, first.unexplained)),
     readReports(ctx, fleet, observed, true),
     readReboots(ctx, fleet, observed),
+    displacedNetworkNotes(ctx, fleet, observed),
+    podRetryNotes(ctx, fleet, observed),
   ]);
   const logs = await readLogs(ctx, fleet, observed, judge(spec, { observed, probes }).situations);
   const { situations, unexplained } = judge(spec, { observed, probes, logs });
@@ -53,5 +55,8 @@ export async function gatherAll(ctx: Context, fleet: Fleet, observed: Observatio
   const names = suspectNames(situations, unexplained);
   const read = [...spec.machines.filter(({ name }) => names.includes(name)), ...healthy];
   const hosts = hostsOf(spec, await readProfiles(ctx, fleet, observed, read, healthy), healthy);
-  return { observed, probes, reports, reboots, logs, comparisons: { suspects, hosts }, healthy };
+  const evidence = { observed, probes, reports, reboots, logs, comparisons: { suspects, hosts } };
+  const troubled = judge(spec, evidence).situations.filter((one) => severityOf(one) === 'fault');
+  const hazards = await hazardNotes(ctx, fleet, observed, healthy, troubled.flatMap(machinesOf));
+  return { ...evidence, found: [...hazards, ...ofNodes.flat()] };
 }

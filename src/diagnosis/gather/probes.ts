@@ -14,7 +14,7 @@ import { inspectionRequests } from '../../doctor/machines/connections.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import type { Probes } from '../evidence.ts';
-import { cutOffMembers } from '../rules/examination.ts';
+import { cutOffMembers } from '../examination.ts';
 import { lostVolumes } from './volumes.ts';
 
 /** `suspects`: more machines whose paths to the control plane are probed. Throws only ABORTED. */

@@ -2,8 +2,7 @@
 
 import { machineInputs } from '../../cluster/findings/machine.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import type { KubeClient } from '../../cluster/kube/client.ts';
-import { unlessMissing } from '../../cluster/kube/client.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
 import { connectToServer } from '../../cluster/observe/admission.ts';
@@ -24,11 +23,13 @@ import type { Claim, Election, Reports } from '../reports/types.ts';
 import { eventClaims, logClaims, namespaceClaims, schedulingClaims } from './claims.ts';
 import { verifyClaims } from './complaints.ts';
 import { readMachineReport } from './machine-report.ts';
+import { pendingClaims } from './pending-claims.ts';
 import { readServiceAddresses } from './service-addresses.ts';
 import { readStoredKinds } from './stored-kinds.ts';
 import { readThrottling } from './throttling.ts';
 
 const PODS = 500;
+const OF_WORKLOADS = /^(events|Pending pods|the objects of events|claims):/;
 
 type Attempt = <T>(what: string, work: () => Promise<T>) => Promise<T | undefined>;
 
@@ -69,6 +70,11 @@ export async function readReports(
   const read = machines.filter((one) => one !== undefined);
   const reports = {
     complaints: api?.complaints ?? [],
+    claims: api?.claims,
+    whyIncomplete:
+      api?.complaints && api.claims
+        ? undefined
+        : (unread.find((one) => OF_WORKLOADS.test(one)) ?? 'the API does not answer'),
     failingApplications: api?.failingApplications ?? [],
     elections: api?.elections ?? [],
     machines: read,
@@ -104,9 +110,12 @@ async function readApiReports(
       attempt('Service addresses', () => readServiceAddresses(kube, fleet.spec)),
     ]);
   const claims = [...(events?.claims ?? []), ...namespaces, ...schedulingClaims(pending?.items ?? [], nowMs), ...logs];
-  const complaints = await attempt('the objects of events', () => verifyClaims(kube, fleet.spec, observed, claims));
+  const [complaints, unbound] = await Promise.all([
+    attempt('the objects of events', () => verifyClaims(kube, fleet.spec, observed, claims)),
+    events && pending && attempt('claims', () => pendingClaims(kube, observed, pending.items)),
+  ]);
   const unread = events?.isPartial ? ['some Warning events: there are too many, so each reason is sampled'] : [];
-  return { complaints, elections, failingApplications, serviceAddresses, unread };
+  return { complaints, claims: unbound, elections, failingApplications, serviceAddresses, unread };
 }
 
 /** Of the leading controllers, and of one pod of each add-on. A kubelet that is in trouble may not answer. */

@@ -2,9 +2,8 @@
 // and controllers wait up to 17 minutes between attempts, so an event's age does not tell.
 
 import { POD_TIMEOUT_MS, serverTimeout } from '../../cluster/admission/admission.ts';
-import type { KubernetesObject, V1PodTemplateSpec } from '../../cluster/kube/api-types.ts';
-import type { KubeClient } from '../../cluster/kube/client.ts';
-import { statusOf, unlessMissing } from '../../cluster/kube/client.ts';
+import type { KubernetesObject, V1Pod, V1PodTemplateSpec } from '../../cluster/kube/api-types.ts';
+import { type KubeClient, statusOf, unlessMissing } from '../../cluster/kube/client.ts';
 import { RESOURCES } from '../../cluster/kube/kinds.ts';
 import { requestObject } from '../../cluster/kube/objects.ts';
 import { collectionPath } from '../../cluster/kube/resources.ts';
@@ -16,6 +15,8 @@ export interface SubjectState {
   /** `unknown`: this kind does not show it. */
   readonly work: 'open' | 'done' | 'unknown';
   readonly createdMs?: number;
+  /** The object, if it is a pod. */
+  readonly pod?: V1Pod;
   /** Why the controller's write fails at this moment, by a dry run. */
   readonly refusal?: string;
 }
@@ -49,6 +50,11 @@ const lacksReplicas: IsOpen = ({ spec, status }) => (status?.replicas ?? 0) < (s
 const isPending: IsOpen = ({ status, metadata }) =>
   status?.phase === 'Pending' || metadata?.deletionTimestamp !== undefined;
 
+/** A pod that has its sandbox has its volumes too, and waits for something else. */
+const isPodOpen: IsOpen = (pod, claim, kube) =>
+  isPending(pod, claim, kube) && !(BEFORE_SANDBOX.test(claim.reason) && has(pod, 'PodReadyToStartContainers'));
+const BEFORE_SANDBOX = /^(Failed(Mount|AttachVolume|MapVolume|CreatePodSandBox)|NetworkNotReady)$/;
+
 const KINDS: Readonly<Record<string, readonly [apiVersion: string, isOpen: IsOpen]>> = {
   ReplicaSet: ['apps/v1', lacksReplicas],
   StatefulSet: ['apps/v1', lacksReplicas],
@@ -63,7 +69,7 @@ const KINDS: Readonly<Record<string, readonly [apiVersion: string, isOpen: IsOpe
     'autoscaling/v2',
     (one) => has(one, 'ScalingActive', 'False') || has(one, 'AbleToScale', 'False'),
   ],
-  Pod: ['v1', isPending],
+  Pod: ['v1', isPodOpen],
   PersistentVolumeClaim: ['v1', isPending],
   PersistentVolume: ['v1', ({ status }) => status?.phase === 'Failed' || status?.phase === 'Released'],
   Namespace: ['v1', ({ status }) => status?.phase === 'Terminating'],
@@ -115,6 +121,7 @@ export async function stateOfSubject(kube: KubeClient, claim: Claim): Promise<Su
   return {
     work: 'open',
     createdMs,
+    ...(kind === 'Pod' && { pod: subject as V1Pod }),
     ...(isOfPod && (await createPodAgain(kube, { ...subject, kind, apiVersion }, claim))),
   };
 }

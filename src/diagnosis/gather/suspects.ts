@@ -1,9 +1,8 @@
 // Compares broken machines with their peers, and reads what a reboot or a rebuild of each would cost.
 
 import { isInApi } from '../../cluster/advice/remedies.ts';
-import type { Problem } from '../../cluster/findings/condition.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/finding.ts';
+import { machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import type { ConditionProblem } from '../../cluster/findings/views.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { podsOnNode } from '../../cluster/pods/pods.ts';
@@ -15,14 +14,17 @@ import { isPresent } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { isNode } from '../../spec/types.ts';
-import type { PodsAndVolumes } from '../advice/last-resort.ts';
-import { reboot, rebuild } from '../advice/last-resort.ts';
-import type { ComparedMachines, SuspectReport } from '../advice/suspects.ts';
-import { errorsOf, isSymptom, machinesToCompare, symptomsOf } from '../advice/suspects.ts';
-import type { Comparison } from '../peers/gather.ts';
-import { compareWithPeers, NO_PEERS, readProfiles } from '../peers/gather.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import { type PodsAndVolumes, reboot, rebuild } from '../advice/last-resort.ts';
+import {
+  type ComparedMachines,
+  errorsOf,
+  isSymptom,
+  machinesToCompare,
+  type SuspectReport,
+  symptomsOf,
+} from '../advice/suspects.ts';
+import { type Comparison, compareWithPeers, NO_PEERS, readProfiles } from '../peers/gather.ts';
 
 /** Reads settings while probes wait. Nobody waits for a machine that the probes then take out of the comparison. */
 export function prefetchProfiles(
@@ -40,7 +42,7 @@ export async function examineSuspects(
   fleet: Fleet,
   observed: Observation,
   situations: readonly Situation[],
-  unexplained: readonly Problem[],
+  unexplained: readonly ConditionProblem[],
 ): Promise<readonly SuspectReport[]> {
   const { spec } = fleet;
   const { broken, healthy } = machinesToCompare(spec, observed, situations, unexplained);

@@ -85,7 +85,7 @@ function situationOf(
     id: 'volume-lost',
     title: `the volume of claim ${claim} (${size} on ${machine}) is missing`,
     found: [text, ...waiting, keep],
-    explains: [],
+    ...(pods.length > 0 && { fails: 'workloads' }),
     command: shellJoin(['quorate', 'kubectl', 'delete', '-n', namespace, ...objects, '--wait=false']),
     kind: 'repair',
     does: 'gives the data up. A StatefulSet gets a new, empty claim; for another workload, create the claim again',

@@ -1,5 +1,6 @@
 // Which settings of a machine can explain its symptoms, and what undoes them. Pure.
 
+import { onMachine } from '../../cluster/advice/next-step.ts';
 import type { Place } from '../../cluster/advice/remedies.ts';
 import { secretRanges } from '../../core/secrets/secret-patterns.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
@@ -15,24 +16,46 @@ export interface HostCause {
   readonly isNamed: boolean;
   /** It is wrong on any machine, whatever the peers have. */
   readonly isFault: boolean;
+  /** It only lies in the layer that fails. An error that points elsewhere counts for more. */
+  readonly isWeak: boolean;
+  /** Where there is no fix: what shows the difference on the machine. */
+  readonly show?: { readonly argv: readonly string[]; readonly does: string };
   readonly fix?: { readonly argv: readonly string[]; readonly does: string };
 }
 
 /** Such a difference seldom leaves a node working. */
 const HEAVY = 8;
+/** A lighter difference is too often intended to be undone without a look. */
+const WORTH_UNDOING = 5;
+/** Lighter ones follow from hardware and pods. */
+const NOTABLE = 4;
+
+const SHOW: Readonly<Record<string, (name: string) => readonly string[] | undefined>> = {
+  firewall: (name) => (/^ip6?tables/.test(name) ? [`${name.split(' ')[0]}-save`] : ['nft', 'list', 'ruleset']),
+  routes: (name) => (name.startsWith('policy rule') ? ['ip', 'rule'] : ['ip', 'route', 'show', 'table', 'all']),
+  links: () => ['ip', '-details', 'link'],
+  'kernel settings': (name) => ['sysctl', '--all', '--pattern', name.replace('*', '.*')],
+  files: (name) => (name.startsWith('/') ? ['cat', name] : undefined),
+};
 
 /** The most likely first. */
 export function hostCauses(own: Profile, peers: readonly Profile[], symptoms: Symptoms): readonly HostCause[] {
   const groups = [...faultsOf(own, peers), ...SOURCES.flatMap((source) => groupsOf(source, own, peers))];
   const causes = groups.flatMap((group) => {
     const named = group.deviations.filter(({ trait }) => trait.signs?.test(symptoms.text));
-    const evidence = named.length > 0 ? named : group.deviations.filter((one) => fits(group, one, symptoms));
+    const fitting = group.deviations.filter((one) => fits(group, one, symptoms));
+    const inLayer = group.deviations.filter((one) => isInFailingLayer(group, one, symptoms));
+    const evidence = [named, fitting, inLayer].find((some) => some.length > 0) ?? [];
     const weight = evidence[0]?.trait.weight;
-    return weight === undefined ? [] : { weight, cause: causeOf(own, group, evidence, named.length > 0) };
+    return weight === undefined
+      ? []
+      : { weight, cause: causeOf(own, group, evidence, named.length > 0, evidence === inLayer) };
   });
-  return causes
-    .sort((a, b) => Number(b.cause.isNamed) - Number(a.cause.isNamed) || b.weight - a.weight)
-    .map(({ cause }) => cause);
+  return causes.sort((a, b) => byStrength(a.cause, b.cause) || b.weight - a.weight).map(({ cause }) => cause);
+}
+
+export function byStrength(a: HostCause, b: HostCause): number {
+  return Number(b.isNamed) - Number(a.isNamed) || Number(a.isWeak) - Number(b.isWeak);
 }
 
 /** Faults that fail every new pod. They show no symptom until a pod is created. */
@@ -60,7 +83,21 @@ function fits({ source }: Group, deviation: Deviation, { isNetwork, isUnresponsi
   return isOfKind && (fault !== undefined || isHazard(deviation) || weight >= HEAVY);
 }
 
-function causeOf(own: Profile, group: Group, evidence: readonly Deviation[], isNamed: boolean): HostCause {
+function isInFailingLayer({ source, name }: Group, { kind, trait }: Deviation, symptoms: Symptoms): boolean {
+  if (!symptoms.isNetwork)
+    return source.area === 'files' && symptoms.components?.some((one) => name.includes(`/${one}`)) === true;
+  // One more rule that accepts packets stops none.
+  const isHarmless = kind === 'extra' && /\baccept\b/i.test(trait.text);
+  return (trait.breaks ?? (source.isNetwork && 'network')) === 'network' && trait.weight >= NOTABLE && !isHarmless;
+}
+
+function causeOf(
+  own: Profile,
+  group: Group,
+  evidence: readonly Deviation[],
+  isNamed: boolean,
+  isWeak = false,
+): HostCause {
   const { source, name, deviations } = group;
   const [{ trait }] = evidence as [Deviation];
   const whole = deviations.find((one) => one.trait.partOf === undefined);
@@ -69,12 +106,19 @@ function causeOf(own: Profile, group: Group, evidence: readonly Deviation[], isN
   const commands = undos.filter((one) => one !== undefined);
   const argv = commands.length === undos.length ? inTurn(...commands) : undefined;
   const does = trait.undoes ?? 'undoes this difference; if somebody intended it, correct it instead';
+  const fix = argv && secretRanges(argv.join(' ')).length === 0 ? argv : undefined;
+  const mayUndo = !isWeak || (source.area !== 'files' && trait.weight >= WORTH_UNDOING);
+  const show = SHOW[source.area]?.(name);
+  const undo = fix ? `; unless it is intended: ${onMachine(own.machine.name, ...fix)}` : '';
   return escapeControlCharacters({
     area: source.area,
     text: trait.fault?.text ?? describe(own.machine.name, name, deviations).text,
     place: trait.place ?? source.place,
     isNamed,
     isFault: trait.fault !== undefined,
-    ...(argv && secretRanges(argv.join(' ')).length === 0 && { fix: { argv, does } }),
+    isWeak,
+    ...(fix && mayUndo
+      ? { fix: { argv: fix, does } }
+      : show && { show: { argv: show, does: `shows this difference from its healthy peers${undo}` } }),
   });
 }

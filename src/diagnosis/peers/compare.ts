@@ -73,6 +73,8 @@ export interface Symptoms {
   readonly isNetwork: boolean;
   /** Something does not respond, which the network or the machine may cause. */
   readonly isUnresponsive?: boolean;
+  /** The services that fail: containerd, kubelet. */
+  readonly components?: readonly string[];
 }
 
 /** A single trait, or lines of one file or table. */

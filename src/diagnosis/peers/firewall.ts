@@ -182,7 +182,7 @@ function nftTraits(host: Host, known: readonly string[]): readonly Trait[] {
     const partOf = `nftables table ${table}`;
     const key = `${partOf} ${chain} ${host.neutral(rule)}`;
     return [
-      { key: partOf, text: partOf, weight: 4, undo: () => ['nft', 'delete', 'table', family, name] },
+      { key: partOf, text: partOf, weight: 4, breaks: 'nothing', undo: () => ['nft', 'delete', 'table', family, name] },
       { key, text: rule, partOf, ...severityOf(host, name, rule), ...nftUndo(host, one, rules) },
     ];
   });

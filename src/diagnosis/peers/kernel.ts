@@ -1,4 +1,6 @@
 // Traits of the kernel: its settings, modules and file systems.
+
+import { REACHED } from '../../node/thresholds.ts';
 import { type Host, naming, OTHER_NIC, type Trait, type TraitSource, wordsOf } from './trait.ts';
 
 /** What containers and their network depend on. The rest has many counters, and follows from hardware. */
@@ -30,7 +32,7 @@ export const sysctls: TraitSource = {
   read: (host) => {
     const all = new Map(host.lines('sysctls').map((line) => [wordsOf(line)[0] ?? '', wordsOf(line).slice(2)]));
     const exhausted = (text: string, used: string, limit: string): Trait[] =>
-      Number(all.get(used)?.[0]) >= 0.95 * Number(all.get(limit)?.[0])
+      Number(all.get(used)?.[0]) >= REACHED * Number(all.get(limit)?.[0])
         ? [
             {
               key: used,
@@ -64,7 +66,7 @@ function sysctlTrait(host: Host, name: string, value: string): readonly Trait[] 
       // Only the strict mode drops packets, and a reboot can turn 0 into 2.
       value: tail === '.rp_filter' && value !== '1' && !needsZero ? '2 or 0' : value,
       // One write changes the setting of every device, and the general one says it best.
-      weight: (CRITICAL.test(name) ? 7 : 5) - (head === undefined ? 0 : own === 'all' ? 1 : 2),
+      weight: (CRITICAL.test(name) ? 7 : 4) - (head === undefined ? 0 : own === 'all' ? 1 : 2),
       partOf: head === undefined ? undefined : `${head}*${tail}`,
       follows: SIZED.test(name) ? 'size' : OF_ROLE.test(name) ? 'role' : undefined,
       hazardIf: needsZero && value !== '0' ? 'changed' : sysctlHazard(name, value),

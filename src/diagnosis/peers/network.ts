@@ -88,7 +88,9 @@ export const routes: TraitSource = {
       const undo = () => ['ip', 'rule', 'del', 'priority', priority.replace(':', ''), ...words];
       const text = `policy rule ${priority} ${words.join(' ')}`;
       const rule: Trait = { key: `rule ${host.neutral(words.join(' '))}`, text, weight: 7, undo };
-      return REJECTS.test(line) ? { ...rule, weight: 9, hazardIf: 'extra' } : rule;
+      if (REJECTS.test(line)) return { ...rule, weight: 9, hazardIf: 'extra' };
+      const isForOthers = words.some((word) => /^\d+\.[\d./]+$/.test(word) && !isOfCluster(host, word));
+      return isForOthers ? { ...rule, breaks: 'nothing' } : rule;
     }),
   ],
 };

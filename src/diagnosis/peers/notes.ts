@@ -1,6 +1,6 @@
 // Notes on machines that pass every check, and have something that could cut them off or stop them.
 
-import type { Note } from '../../cluster/findings/notes.ts';
+import type { Finding } from '../../cluster/findings/finding.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { groupBy } from '../../core/group-by.ts';
@@ -18,7 +18,7 @@ export async function hazardNotes(
   healthy: readonly MachineSpec[],
   /** Machines whose fault is a finding. */
   except: readonly string[] = [],
-): Promise<readonly Note[]> {
+): Promise<readonly Finding[]> {
   const profiles = await readProfiles(ctx, fleet, observed, healthy, healthy);
   for (const [gap, machines] of groupBy([...profiles], ([, profile]) => gapOf(profile))) {
     const names = abbreviateNames(machines.map(([name]) => name));
@@ -27,7 +27,7 @@ export async function hazardNotes(
   return healthy.flatMap((machine) => {
     const own = except.includes(machine.name) ? undefined : profiles.get(machine.name);
     const peers = peersOf(machine, healthy).map(({ name }) => profiles.get(name));
-    return isProfile(own) ? hazards(own, peers.filter(isProfile)).map((hazard) => noteOf(machine, hazard)) : [];
+    return isProfile(own) ? hazards(own, peers.filter(isProfile)).map((hazard) => findingOf(machine, hazard)) : [];
   });
 }
 
@@ -36,11 +36,12 @@ function gapOf(profile: ProfileReading): string {
   return isProfile(profile) ? whyUncompared(unreadAreas(profile)).join() : profile;
 }
 
-function noteOf({ name }: MachineSpec, { area, text, undo }: PeerDifference): Note {
+function findingOf({ name }: MachineSpec, { area, text, undo }: PeerDifference): Finding {
   return {
     id: 'differs-from-peers',
-    text: `${name} differs from its peers in its ${area}, which could cut it off or stop it: ${text}`,
-    ...(undo !== undefined && { fix: undo }),
+    severity: 'risk',
+    title: `${name} differs from its peers in its ${area}, which could cut it off or stop it: ${text}`,
+    ...(undo !== undefined && { command: undo }),
     more: 'docs/runbooks/README.md#differences-between-machines',
   };
 }

@@ -27,7 +27,7 @@ export type Blame =
   | { readonly kind: 'conversion'; readonly name: string; readonly apiVersion: string }
   | { readonly kind: 'missing'; readonly name: string; readonly resource: MissingResource }
   | {
-      readonly kind: 'aggregated-api' | 'quota' | 'limit-range' | 'pod-security' | 'finalizer' | 'nodes';
+      readonly kind: 'aggregated-api' | 'quota' | 'limit-range' | 'pod-security' | 'finalizer' | 'nodes' | 'scheduler';
       readonly name: string;
     };
 
@@ -42,6 +42,9 @@ const MISSING = {
   csidriver: /driver name (\S+) not found in the list of registered CSI drivers/,
 } as const;
 
+/** The scheduler writes nothing about a pod that it has not tried. */
+export const UNTRIED = 'nothing about this pod';
+
 const NAMED = [
   ['aggregated-api', /complete list of server APIs: ([\w.-]+\/\w+)/],
   ['aggregated-api', /unable to handle the request \(\w+ \w+\.([\w.-]+)/],
@@ -50,7 +53,8 @@ const NAMED = [
   ['pod-security', /violates PodSecurity "([^"]+)"/],
   ['finalizer', /finalizers remaining: (\S+) in/],
   ['nodes', /nodes are available:.*?(Too many pods)/],
-  ['nodes', /nodes are available:.*?(untolerated taint|were unschedulable)/],
+  ['nodes', /nodes are available:.*?(untolerated taint|were unschedulable|Insufficient|didn't match)/],
+  ['scheduler', new RegExp(`^(${UNTRIED})$`)],
 ] as const;
 
 export function blameIn(message: string): Blame | undefined {

@@ -1,10 +1,8 @@
 // One finding for each cause that controllers complain of. What only blocks a workload is a note. Pure.
 
 import { kubectl } from '../../cluster/admission/admission-fix.ts';
-import type { NextStep } from '../../cluster/advice/next-step.ts';
-import { allOf, inspectWith } from '../../cluster/advice/next-step.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
+import { allOf, inspectWith, type NextStep } from '../../cluster/advice/next-step.ts';
+import type { Finding, Situation } from '../../cluster/findings/finding.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { ifPresent } from '../../core/reading.ts';
@@ -15,6 +13,19 @@ import type { Cause } from '../fold.ts';
 import type { Complaint, ObjectName, Reports } from './types.ts';
 
 const SHOWN = 3;
+/** The kinds that are pods, claims or Services, or that make them. */
+const WAITING = [
+  'Pod',
+  'PersistentVolumeClaim',
+  'Service',
+  'Endpoints',
+  'ReplicaSet',
+  'StatefulSet',
+  'DaemonSet',
+  'Deployment',
+  'Job',
+  'CronJob',
+];
 
 interface Group {
   readonly first: Complaint;
@@ -64,12 +75,17 @@ function findingOf(group: Group): Situation {
     id: 'controller-blocked',
     title: `${reporter} cannot do its work${culprit ? `: ${culprit.object} ${culprit.state}` : ''}`,
     found: [...said.slice(0, SHOWN), ...(subjects.length > 0 ? [`affected: ${abbreviateNames(subjects)}`] : [])],
-    explains: [],
     place: 'users-objects',
+    ...(direct.some(({ subject }) => WAITING.includes(subject?.kind ?? '')) && { fails: 'workloads' }),
     ...stepOf(group.first),
     // An exemption is for one controller.
     ...(repairs.length > 1 && allOf(repairs)),
   };
+}
+
+/** Also those whose culprit another finding names. */
+export function complaintFindings({ complaints }: Reports): readonly Situation[] {
+  return groupsOf(complaints).flatMap((group) => (group.first.isOfWorkload ? [] : findingOf(group)));
 }
 
 /** Findings about machines stay first: a webhook is also down when its node is. */
@@ -106,17 +122,22 @@ function unreported({ inspection }: Observation, complaints: readonly Complaint[
   return complaints.filter(({ culprit }) => !culprit?.blockers?.some((one) => known.includes(one)));
 }
 
-export function workloadNotes(observed: Observation, { complaints }: Reports): readonly Note[] {
+export function workloadNotes(observed: Observation, { complaints }: Reports): readonly Finding[] {
   const more = 'docs/runbooks/controller-blocked.md';
   const blocked = groupsOf(unreported(observed, complaints)).filter(({ first }) => first.isOfWorkload);
-  const notes = blocked.slice(0, SHOWN).map((group): Note => {
+  const notes = blocked.slice(0, SHOWN).map((group): Finding => {
     const { culprit, reporter, message } = group.first;
     const { command, kind } = stepOf(group.first);
-    const text = `${abbreviateNames(subjectsOf(group))}: ${culprit ? `${culprit.object} ${culprit.state}; ` : ''}${reporter} says: ${message}`;
-    return { id: 'workload-blocked', text, fix: command, fixKind: kind, more };
+    const title = `${abbreviateNames(subjectsOf(group))}: ${culprit ? `${culprit.object} ${culprit.state}; ` : ''}${reporter} says: ${message}`;
+    return { id: 'workload-blocked', severity: 'blocked', title, command, kind, more };
   });
   const rest = blocked.length - notes.length;
-  const text = `${count(rest, 'more cause')} of blocked workloads`;
-  const fix = kubectl('get', 'events', '-A', '--field-selector', 'type=Warning');
-  return [...notes, ...(rest > 0 ? [{ id: 'workload-blocked', text, fix, fixKind: 'inspect', more } as const] : [])];
+  const title = `${count(rest, 'more cause')} of blocked workloads`;
+  const command = kubectl('get', 'events', '-A', '--field-selector', 'type=Warning');
+  return [
+    ...notes,
+    ...(rest > 0
+      ? [{ id: 'workload-blocked', severity: 'blocked', title, command, kind: 'inspect', more } as const]
+      : []),
+  ];
 }

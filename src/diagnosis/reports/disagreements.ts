@@ -100,7 +100,6 @@ function oddKeys(spec: ClusterSpec, observed: Observation): readonly Situation[]
       machine: name,
       title: `${name} has other keys than ${namesOf(majority)}`,
       found: paths.map((path) => `${path} differs, and all control planes must share it`),
-      explains: [],
       ...ifManaged(
         spec,
         'control-plane',
@@ -147,7 +146,6 @@ function oddFlags(spec: ClusterSpec, planes: readonly MachineInput[], voters: nu
           machine: name,
           title: `${component} on ${name} has other flags than its peers`,
           found: escapeControlCharacters(found),
-          explains: [],
           ...step,
         },
       ];

@@ -1,10 +1,22 @@
 // Gauges as text. Pure.
 
 import { bytes } from '../../core/terminal/format.ts';
+import { NEAR } from '../../node/thresholds.ts';
 import type { Gauge } from './types.ts';
 
-/** Go collects garbage ever harder as it nears 90 % of a pod's memory limit, so use stays just below that. */
-export const NEAR = 0.85;
+/** The share of its limit from which it gets a warning. */
+export function nearOf({ component, resource }: Gauge): number {
+  if (component === 'machine' && resource === 'memory') return NEAR.machineMemory;
+  return THRESHOLDS[resource] ?? NEAR.other;
+}
+
+const THRESHOLDS: Readonly<Record<string, number>> = {
+  database: NEAR.etcdQuota,
+  connections: NEAR.connections,
+  'net.netfilter.nf_conntrack_max': NEAR.conntrack,
+  services: NEAR.serviceAddresses,
+  pool: NEAR.serviceAddresses,
+};
 
 export const shareOf = ({ used, limit }: Gauge): number => (limit > 0 ? used / limit : 0);
 /** After the loss of one control plane, where that takes more. */
@@ -25,12 +37,14 @@ const LIMITS: Readonly<Record<string, string>> = {
   files: 'limit of open files',
   subnets: "limit of nodes' pod subnets",
   services: 'limit of Service addresses',
+  pool: 'limit of addresses for Services of type LoadBalancer',
 };
 const NAMES: Readonly<Record<string, string>> = {
   database: 'quota',
   files: 'open files',
   subnets: 'pod subnets for nodes',
   services: 'Service addresses',
+  pool: 'addresses for Services of type LoadBalancer',
 };
 
 export const ownerOf = ({ component }: Gauge): string => OWNERS[component] ?? component;

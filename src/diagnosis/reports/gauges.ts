@@ -1,5 +1,6 @@
 // How much of each limit is used, now and after the loss of one control plane. Pure.
 
+import type { AddonCheckResult } from '../../cluster/addons/checks/check.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { ifPresent } from '../../core/reading.ts';
@@ -11,13 +12,19 @@ import type { Gauge, GaugeReports } from './types.ts';
 
 export function gaugesOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Gauge[] {
   const reported = reports.machines.flatMap(({ gauges }) => gauges);
+  const pool = addressCheckOf(observed)?.pool;
   return [
     ...reported.map((gauge) => withLoss(gauge, reported)),
     ...etcdGauges(spec, observed),
     ...dataGauges(spec, observed, reported),
     ...podSubnetGauges(spec, observed),
     ...(reports.serviceAddresses ? [{ component: 'cluster', resource: 'services', ...reports.serviceAddresses }] : []),
+    ...(pool ? [{ component: 'cluster', resource: 'pool', ...pool }] : []),
   ];
+}
+
+export function addressCheckOf({ inspection }: Observation): AddonCheckResult | undefined {
+  return ifPresent(inspection?.addonChecks?.['service-addresses']);
 }
 
 function withLoss(gauge: Gauge, all: readonly Gauge[]): Gauge {

@@ -2,8 +2,8 @@
 
 import type { Observation } from '../../cluster/observed.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
-import { describeGauge, NEAR, worstShareOf } from './gauge-words.ts';
-import { gaugesOf } from './gauges.ts';
+import { describeGauge, nearOf, worstShareOf } from './gauge-words.ts';
+import { addressCheckOf, gaugesOf } from './gauges.ts';
 import type { GaugeReports, Headroom } from './types.ts';
 
 export function headroomOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): Headroom {
@@ -13,9 +13,10 @@ export function headroomOf(spec: ClusterSpec, observed: Observation, reports: Ga
   const unread = [
     ...controlPlanes(spec).flatMap(({ name }) => (isMeasured(name) ? [] : name)),
     ...(reports.serviceAddresses ? [] : ['Service addresses']),
+    ...(spec.services?.addresses && !addressCheckOf(observed)?.pool ? ['services.addresses'] : []),
   ];
   if (first === undefined) return { unread };
   const { pid: _pid, clients: _clients, ...gauge } = first;
   const share = worstShareOf(gauge);
-  return { nearest: { ...gauge, share, isNear: share >= NEAR, text: describeGauge(gauge) }, unread };
+  return { nearest: { ...gauge, share, isNear: share >= nearOf(gauge), text: describeGauge(gauge) }, unread };
 }

@@ -1,11 +1,8 @@
 // What happened in the last hour, and replicas that have failed together. Pure.
 
 import { kubectl } from '../../cluster/admission/admission-fix.ts';
-import type { NextStep } from '../../cluster/advice/next-step.ts';
-import { inspectWith, onMachine } from '../../cluster/advice/next-step.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/finding.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
+import { inspectWith, type NextStep, onMachine } from '../../cluster/advice/next-step.ts';
+import { type Finding, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { age, count } from '../../core/terminal/format.ts';
@@ -17,8 +14,7 @@ import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 import { moreMachineMemory, moreMemory } from './limits.ts';
 import { growsWithObjects, storedLines } from './stored-kinds.ts';
-import type { Exit, Reports } from './types.ts';
-import { HISTORY_MS } from './types.ts';
+import { type Exit, HISTORY_MS, type Reports } from './types.ts';
 
 /** Components exit a few times while their machine starts, or while the control plane returns. */
 const BOOT_MS = 180_000;
@@ -145,21 +141,24 @@ export function sharedFailures(
     const [{ component, how }] = exits;
     const machines = machinesIn(exits);
     const symptoms = downIn(situations, component);
+    // What depends on it needs a moment to recover from an OOM kill.
+    const isDown = symptoms.length > 0 || (how === 'oom' && observed.takenAtMs - lastOf(exits) < scaled(TOGETHER_MS));
     const finding: Situation = {
       id: 'replicas-failed',
+      severity: isDown ? 'fault' : 'past',
       title: `${component} ${how === 'oom' ? 'ran out of memory' : 'was killed'} on ${abbreviateNames(machines)}`,
       found: [
         ...exits
           .slice(0, SHOWN)
           .map(({ machine, words, atMs }) => `${machine}: ${words}, ${age(observed.takenAtMs - atMs)} ago`),
         ...(how === 'oom' && growsWithObjects(component, 'memory') ? storedLines(reports?.stored) : []),
-        ...(situations.length === 0 ? ['it runs again, and the cause may return'] : []),
+        ...(symptoms.length === 0 && (!isDown || situations.length === 0)
+          ? ['it runs again, and the cause may return']
+          : []),
       ],
       machines,
-      explains: [],
       ...afterKill(spec, observed, exits),
     };
-    const isDown = how === 'oom' || symptoms.length > 0;
     return { finding, symptoms, precedes: (one) => isDown && (isSymptom(one) || one.id === 'no-leader-elected') };
   });
   const components = new Set(situations.flatMap((one) => componentOf(one) ?? []));
@@ -181,7 +180,7 @@ function failingEverywhere(component: string, down: readonly Situation[]): reado
       title: `${component} fails on ${abbreviateNames(machines)}`,
       found: same.slice(0, SHOWN).flatMap(({ machine, found }) => found.map((text) => `${machine}: ${text}`)),
       machines,
-      explains: same.flatMap(({ explains }) => explains),
+      covers: same,
       ...(consequences.length > 0 && { consequences }),
     };
     return { finding, replaces: same, precedes: isSymptom };
@@ -194,7 +193,7 @@ export function killNotes(
   observed: Observation,
   reports: Reports,
   situations: readonly Situation[],
-): readonly Note[] {
+): readonly Finding[] {
   const isReported = ({ machine }: Exit) =>
     situations.some((one) => one.id === 'replicas-failed' && one.machines?.includes(machine));
   return killsOf(observed, reports)
@@ -203,7 +202,7 @@ export function killNotes(
       const { command, kind, does } = afterKill(spec, observed, exits);
       const killed = `${exits[0].component} ran out of memory on ${exits[0].machine}, ${age(observed.takenAtMs - lastOf(exits))} ago`;
       const stored = growsWithObjects(exits[0].component, 'memory') ? storedLines(reports.stored) : [];
-      const text = [killed, ...stored, `The command ${does}`].join('. ');
-      return { id: 'limit-near', text, fix: command, fixKind: kind, more: 'docs/runbooks/replicas-failed.md' };
+      const title = [killed, ...stored, `The command ${does}`].join('. ');
+      return { id: 'limit-near', severity: 'risk', title, command, kind, more: 'docs/runbooks/replicas-failed.md' };
     });
 }

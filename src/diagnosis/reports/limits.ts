@@ -1,33 +1,42 @@
 // Limits that a component has reached, or is close to. Pure.
 
+import { SHOW_POOL_USERS } from '../../cluster/addons/metallb/pool.ts';
 import { kubectl } from '../../cluster/admission/admission-fix.ts';
-import type { NextStep } from '../../cluster/advice/next-step.ts';
-import { inspectWith, onMachine, onMachines, repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
-import { explainsAll } from '../../cluster/findings/explains.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
+import {
+  inspectWith,
+  type NextStep,
+  onMachine,
+  onMachines,
+  repairWith,
+  repairWithUp,
+} from '../../cluster/advice/next-step.ts';
+import { broken, type Finding, type Situation } from '../../cluster/findings/finding.ts';
 import { alteredFiles } from '../../cluster/findings/machine.ts';
-import type { Note } from '../../cluster/findings/notes.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import type { ControlPlaneComponent } from '../../node/control-plane/memory-limits.ts';
-import { defaultMemoryLimit, MEMORY_LIMITS, memoryLimit } from '../../node/control-plane/memory-limits.ts';
+import {
+  type ControlPlaneComponent,
+  defaultMemoryLimit,
+  MEMORY_LIMITS,
+  memoryLimit,
+} from '../../node/control-plane/memory-limits.ts';
 import { HAPROXY_CONFIG_PATH, NODE_BALANCER_CONFIG_PATH } from '../../node/paths.ts';
+import { REACHED } from '../../node/thresholds.ts';
 import { NODE_BALANCER_PORT } from '../../spec/network/ports.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { parseQuantity } from '../../spec/upstream/kinds.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
-import { afterLossOf, amountOf, limitOf, NEAR, ownerOf, shareOf, worstShareOf } from './gauge-words.ts';
-import { gaugesOf } from './gauges.ts';
+import { afterLossOf, amountOf, limitOf, nearOf, ownerOf, shareOf, worstShareOf } from './gauge-words.ts';
+import { addressCheckOf, gaugesOf } from './gauges.ts';
 import { growsWithObjects, storedLines } from './stored-kinds.ts';
 import type { Gauge, GaugeReports, Reports } from './types.ts';
 
-const REACHED = 0.95;
 const MORE = 'docs/runbooks/limit-reached.md';
 const COUNT_OBJECTS = `quorate kubectl get --raw /metrics | awk '/^apiserver_(storage|resource)_objects/ { print int($NF), $1 }' | sort -rn | head`;
 
@@ -35,7 +44,7 @@ type Group = readonly [Gauge, ...Gauge[]];
 
 /** The fullest first, and those of one resource together. */
 function groupsOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Group[] {
-  const full = gaugesOf(spec, observed, reports).filter((one) => worstShareOf(one) >= NEAR);
+  const full = gaugesOf(spec, observed, reports).filter((one) => worstShareOf(one) >= nearOf(one));
   const sorted = full.sort((a, b) => shareOf(b) - shareOf(a));
   return [...groupBy(sorted, ({ component, resource }) => `${component} ${resource}`).values()] as [
     Gauge,
@@ -112,6 +121,7 @@ function stepOf(spec: ClusterSpec, observed: Observation, gauges: Group): NextSt
       kubectl('get', 'services', '--all-namespaces'),
       'shows the Services that hold them; delete some, or add a range with a ServiceCIDR object',
     );
+  if (resource === 'pool') return SHOW_POOL_USERS;
   if (component === 'machine') return moreMachineMemory(machine);
   if (resource === 'memory') return moreMemory(spec, observed, component, names);
   if (resource === 'files')
@@ -212,7 +222,7 @@ export function limitCauses(
         ...storedFor(gauges[0], reports),
       ],
       machines: namesOf(gauges),
-      explains: isBalancer ? explainsAll(['endpoint', 'vip', 'failover', 'node-balancers']) : [],
+      covers: isBalancer ? [...broken('vip'), ...broken('node-balancers')] : [],
       ...stepOf(spec, observed, gauges),
     };
     const symptoms = situations.filter(
@@ -246,21 +256,22 @@ function throttling({ throttled }: Reports): readonly Situation[] {
         ),
         ...schemas.map((schema) => `flowschema/${schema} sends requests to this level`),
       ],
-      explains: [],
       place: 'users-objects',
       ...step,
     };
   });
 }
 
-export function limitNotes(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Note[] {
-  const near = groupsOf(spec, observed, reports).filter((gauges) => !isReached(gauges));
+export function limitNotes(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Finding[] {
+  // A pool for which a Service waits is a fault of its add-on's check.
+  const isReported = ([{ resource }]: Group) => resource === 'pool' && addressCheckOf(observed)?.problems.length;
+  const near = groupsOf(spec, observed, reports).filter((gauges) => !isReached(gauges) && !isReported(gauges));
   return near.map((gauges) => {
     const [first] = gauges;
     const { command, kind, does } = stepOf(spec, observed, gauges);
     const use = [useOf(first), afterLossOf(first)].filter(Boolean).join(', ');
-    const title = titleOf(gauges, shareOf(first) >= NEAR ? 'is close to' : 'can come close to');
+    const title = titleOf(gauges, shareOf(first) >= nearOf(first) ? 'is close to' : 'can come close to');
     const text = [`${title}: ${use}`, ...storedFor(first, reports), `The command ${does}`].join('. ');
-    return { id: 'limit-near', text, fix: command, fixKind: kind, more: MORE };
+    return { id: 'limit-near', severity: 'risk', title: text, command, kind, more: MORE };
   });
 }

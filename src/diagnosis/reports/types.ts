@@ -1,6 +1,7 @@
 // What components report about themselves, whatever the cause.
 
 import type { NextStep } from '../../cluster/advice/next-step.ts';
+import type { Finding } from '../../cluster/findings/finding.ts';
 
 /** Kubernetes keeps events this long. */
 export const HISTORY_MS = 3_600_000;
@@ -8,6 +9,10 @@ export const HISTORY_MS = 3_600_000;
 export interface Reports {
   /** Only those that still hold. */
   readonly complaints: readonly Complaint[];
+  /** Claims that keep a pod Pending. */
+  readonly claims?: readonly Finding[];
+  /** Why complaints or claims may be missing. */
+  readonly whyIncomplete?: string;
   /** Applications that fail by themselves: `shop/web (CrashLoopBackOff)`. */
   readonly failingApplications: readonly string[];
   readonly machines: readonly MachineReport[];
@@ -122,7 +127,7 @@ export interface Gauge {
   readonly machine?: string;
   /** A program, or `kernel`, `pods`, `machine`, `cluster`. */
   readonly component: string;
-  /** `memory`, `files`, `tasks`, `connections`, `database`, `data`, `disk`, `subnets`, `services`, or a sysctl. */
+  /** `memory`, `files`, `tasks`, `connections`, `database`, `data`, `disk`, `subnets`, `services`, `pool`, a sysctl. */
   readonly resource: string;
   readonly used: number;
   /** 0: it has none. */

@@ -2,12 +2,13 @@
 
 import { ARCHITECTURES, goArch } from '../../artifacts/platform.ts';
 import { minFreeBytes } from '../../cluster/health/machines/disks.ts';
-import { clocksOf, HOST_CLOCK_FIX, hostClockProblem, MAX_CLOCK_SKEW_MS } from '../../cluster/machines/clocks.ts';
+import { clocksOf, HOST_CLOCK_FIX, hostClockProblem } from '../../cluster/machines/clocks.ts';
 import { findByName } from '../../core/per-object.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import { describeUnsupported, distributionOf } from '../../machines/packages/distribution.ts';
 import { MEMORY_LIMITS } from '../../node/control-plane/memory-limits.ts';
 import type { Disk } from '../../node/facts/facts.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../node/thresholds.ts';
 import { MIN_CONTROL_PLANE_MEMORY_BYTES, MIN_MEMORY_BYTES } from '../../spec/checks/machines.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { isOurs } from '../../spec/owners.ts';

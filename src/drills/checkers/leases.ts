@@ -1,8 +1,8 @@
 // A Lease has one holder at a time. A candidate may take it when the holder has released it, or has not renewed it for
 // its duration (client-go, tools/leaderelection).
 
-import { MAX_CLOCK_SKEW_MS } from '../../cluster/machines/clocks.ts';
 import { groupBy } from '../../core/group-by.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../node/thresholds.ts';
 import { clockStep } from '../faults/clock.ts';
 import { type History, type LeaseValue, leaseOf, type StateRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';

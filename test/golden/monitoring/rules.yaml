@@ -411,7 +411,7 @@ groups:
           description: When none is left, Services cannot be created. Delete some, or add a ServiceCIDR.
           runbook_url: docs/runbooks/limit-reached.md
           summary: "{{ $value | humanizePercentage }} of the Service addresses are taken"
-        expr: sum(max by (cidr) (kube_apiserver_clusterip_allocator_allocated_ips{job="apiserver"})) / sum(max by (cidr) (kube_apiserver_clusterip_allocator_allocated_ips{job="apiserver"}) + max by (cidr) (kube_apiserver_clusterip_allocator_available_ips{job="apiserver"})) > 0.85
+        expr: sum(max by (cidr) (kube_apiserver_clusterip_allocator_allocated_ips{job="apiserver"})) / sum(max by (cidr) (kube_apiserver_clusterip_allocator_allocated_ips{job="apiserver"} + kube_apiserver_clusterip_allocator_available_ips{job="apiserver"})) > 0.85
         for: 10m
         labels:
           severity: warning
@@ -458,7 +458,7 @@ groups:
           description: "A restore would lose all changes since then. Start with: quorate backup list."
           runbook_url: docs/runbooks/backups-failing.md
           summary: The newest backup is {{ $value | humanizeDuration }} old, twice as long as the schedule allows
-        expr: time() - (max(quorate_backup_last_success_timestamp_seconds) or min(process_start_time_seconds{job="etcd"}) and on () count(quorate_certificate_not_after_seconds) > 0) > 43200
+        expr: time() - (max(quorate_backup_last_success_timestamp_seconds) or min(process_start_time_seconds{job="etcd"}) and on () count(quorate_certificate_not_after_seconds) > 0) > 46800
         for: 5m
         labels:
           severity: critical

@@ -20,10 +20,12 @@ const connections = (number: number): Series => ({
   [series('haproxy_process_current_connections', { job: JOBS.haproxy, instance: 'cp1' })]: always(number),
   [series('haproxy_process_max_connections', { job: JOBS.haproxy, instance: 'cp1' })]: always(1_000),
 });
-const addresses = (taken: number): Series =>
+/** Only cp1 has allocated lately. The others still have the figures of their last allocation. */
+const addresses = (latest: number): Series =>
   Object.fromEntries(
     ['cp1', 'cp2', 'cp3'].flatMap((instance) => {
       const at = { ...api, instance, cidr: '10.96.0.0/24' };
+      const taken = instance === 'cp1' ? latest : 25;
       return [
         [series('kube_apiserver_clusterip_allocator_allocated_ips', at), always(taken)],
         [series('kube_apiserver_clusterip_allocator_available_ips', at), always(250 - taken)],

@@ -147,9 +147,9 @@ export const CARE_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BackupMissing',
-    when: told(MACHINE_METRICS.backupLastSuccess, always(-12 * HOUR + 45), ...ALL),
+    when: told(MACHINE_METRICS.backupLastSuccess, always(-13 * HOUR + 45), ...ALL),
     firesAt: '6m',
-    fires: [{ summary: 'The newest backup is 12h 5m 15s old, twice as long as the schedule allows' }],
+    fires: [{ summary: 'The newest backup is 13h 5m 15s old, twice as long as the schedule allows' }],
     quietWhen: told(MACHINE_METRICS.backupLastSuccess, always(-12 * HOUR), 'cp1', 'cp2'),
   },
   {

@@ -9,7 +9,7 @@ import { type Phase, withObserved } from '../../../src/change/plan/step.ts';
 import { removeRewindMarks } from '../../../src/change/up/remove-rewind-marks.ts';
 import { withOwnFacts } from '../../../src/cluster/machines/foreign.ts';
 import { unfinishedRewind } from '../../../src/cluster/view/unfinished-rewind.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import type { MachineFacts } from '../../../src/node/facts/facts.ts';
 import { parseRewindMark, type RewindMark } from '../../../src/node/facts/rewind-mark.ts';
 import { renderScript } from '../../../src/node/scripts/script.ts';

@@ -9,6 +9,7 @@ import { makePlan } from '../../../src/change/engine/plan.ts';
 import { nodeBalancerSteps } from '../../../src/change/load-balancers/node-balancers.ts';
 import { PHASES } from '../../../src/change/up/phases.ts';
 import { caNotes } from '../../../src/cluster/certificates/notes.ts';
+import { noteOf } from '../../../src/cluster/findings/views.ts';
 import { controllerManagerPod } from '../../../src/node/control-plane/leader-elected.ts';
 import { NODE_TRUST_ANCHORS_PATH } from '../../../src/node/load-balancers/haproxy.ts';
 import { nodeBalancerConfig } from '../../../src/node/load-balancers/node-balancer.ts';
@@ -124,7 +125,8 @@ describe('what is reported', () => {
   });
 
   it('status names it 90 days ahead', () => {
-    const notesIn = (days: number) => caNotes(first, { ...company.observed, takenAtMs: Date.now() + days * DAY_MS });
+    const notesIn = (days: number) =>
+      caNotes(first, { ...company.observed, takenAtMs: Date.now() + days * DAY_MS }).map(noteOf);
     expect(notesIn(59)).toEqual([]);
     expect(notesIn(61)).toMatchObject([
       { id: 'ca-expiring', text: expect.stringContaining('CN=policy" expires in 88 days') },
@@ -133,10 +135,14 @@ describe('what is reported', () => {
 
   it('a CA of cluster.yaml that is not in use, which up leaves alone', () => {
     const differs = [{ id: 'ca-differs', fix: 'quorate certs rotate-ca' }];
-    expect(caNotes(second, { ...company.observed, namedCas: { ca: pki.read('second.chain') } })).toMatchObject(differs);
-    expect(caNotes(first, { ...company.observed, namedCas: { ca: pki.read('first.chain') } })).toEqual([]);
-    expect(caNotes(first, generated.observed)).toMatchObject(differs);
-    expect(caNotes(plain, company.observed)).toMatchObject([{ text: expect.stringContaining('has no spec.pki.ca') }]);
+    expect(
+      caNotes(second, { ...company.observed, namedCas: { ca: pki.read('second.chain') } }).map(noteOf),
+    ).toMatchObject(differs);
+    expect(caNotes(first, { ...company.observed, namedCas: { ca: pki.read('first.chain') } }).map(noteOf)).toEqual([]);
+    expect(caNotes(first, generated.observed).map(noteOf)).toMatchObject(differs);
+    expect(caNotes(plain, company.observed).map(noteOf)).toMatchObject([
+      { text: expect.stringContaining('has no spec.pki.ca') },
+    ]);
     const ids = stepsOf(first, facing(first, generated.observed)).map(({ id }) => id);
     expect(ids.filter((id) => /authorities|certificates/.test(id))).toEqual([]);
   });

@@ -9,14 +9,13 @@ import { listedAddonsRun } from '../../../src/cluster/addons/charts/condition.ts
 import { NO_CHARTS } from '../../../src/cluster/addons/charts/observe.ts';
 import type { AddonRecord } from '../../../src/cluster/addons/charts/record.ts';
 import type { Revision } from '../../../src/cluster/addons/charts/releases.ts';
-import { evaluate } from '../../../src/cluster/findings/condition.ts';
+import { evaluate, resultOf } from '../../../src/cluster/findings/condition.ts';
 import { apiOf } from '../../../src/cluster/kube/client.ts';
 import { EMPTY_OBSERVATION } from '../../../src/cluster/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { type AddonEntry, withoutValues } from '../../../src/spec/settings/charts.ts';
 import { startApi } from '../../helpers/api/kube-server.ts';
-import type { Seen } from '../../helpers/observed.ts';
-import { API_DOWN } from '../../helpers/observed.ts';
+import { API_DOWN, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const SHOP: AddonEntry = {
@@ -158,7 +157,7 @@ describe('the health of an add-on', () => {
     [{ record: null }, 'failed shop: not installed'],
     [{ record: { handedOver: true }, ready: 0 }, 'ok 0 add-ons; handed over: shop'],
   ])('with %j', (state, text) => {
-    const { state: verdict, detail } = listedAddonsRun.check(specWith({}), observed(state));
+    const { state: verdict, detail } = resultOf(listedAddonsRun, specWith({}), observed(state));
     expect(`${verdict} ${detail}`).toBe(text);
   });
 });

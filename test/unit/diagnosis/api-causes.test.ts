@@ -2,8 +2,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { ObjectEdit } from '../../../src/cluster/addons/edits/edit.ts';
 import { editNotes } from '../../../src/cluster/addons/edits/notes.ts';
+import { noteOf } from '../../../src/cluster/findings/views.ts';
 import { suspectNames } from '../../../src/diagnosis/advice/suspects.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
@@ -42,7 +43,7 @@ describe('an edit', () => {
   it('is only a note while no check fails, and an added field is not even that', () => {
     expect(commands(edited(COREFILE, ADDITION))).toEqual([]);
     const text = 'configmap/coredns was changed by hand in kube-system: data.Corefile differs (by kubectl-edit)';
-    expect(editNotes(edited(COREFILE, ADDITION))).toMatchObject([{ text, fix: RESTORE }]);
+    expect(editNotes(edited(COREFILE, ADDITION)).map(noteOf)).toMatchObject([{ text, fix: RESTORE }]);
   });
 
   it.each<[ObjectEdit[], string]>([
@@ -67,7 +68,7 @@ describe('an edit', () => {
   });
 
   it('that could not be looked for is a note', () => {
-    expect(editNotes({ ...healthy, inspection: { errors: { edits: 'refused' } } })).toMatchObject([
+    expect(editNotes({ ...healthy, inspection: { errors: { edits: 'refused' } } }).map(noteOf)).toMatchObject([
       { id: 'objects-unchecked' },
     ]);
   });

@@ -6,7 +6,7 @@ import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { readSandboxFailures } from '../../../src/cluster/pods/sandbox-failures.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
 import { suspectNames } from '../../../src/diagnosis/advice/suspects.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 

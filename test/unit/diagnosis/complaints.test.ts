@@ -1,15 +1,16 @@
 // What controllers report counts while it holds. The messages are those of Kubernetes v1.37.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { severityOf } from '../../../src/cluster/findings/finding.ts';
+import type { V1Pod } from '../../../src/cluster/kube/api-types.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { eventClaims } from '../../../src/diagnosis/gather/claims.ts';
+import { eventClaims, schedulingClaims } from '../../../src/diagnosis/gather/claims.ts';
 import { verifyClaims } from '../../../src/diagnosis/gather/complaints.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
 import { blameIn } from '../../../src/diagnosis/reports/blame.ts';
 import type { Claim } from '../../../src/diagnosis/reports/types.ts';
 import { startApi } from '../../helpers/api/kube-server.ts';
-import type { Seen } from '../../helpers/observed.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 import { withNode } from '../change/up/scenario.ts';
 
@@ -262,6 +263,80 @@ describe('a pod that is not scheduled', () => {
   it('is its own fault if a node does', async () => {
     expect(await diagnose({ ...world, seen: cordoned('w1') })).toMatchObject(NOTHING);
   });
+});
+
+describe('a pod that only one node can take', () => {
+  const message =
+    "0/5 nodes are available: 1 node(s) didn't match PersistentVolume's node affinity, 3 node(s) had untolerated taint(s).";
+  const onW1 = { matchFields: [{ key: 'metadata.name', operator: 'In', values: ['w1'] }] };
+  const waiting = (seen: Seen, podSpec: object, text = message) =>
+    diagnose({
+      seen,
+      claims: [said('default-scheduler', text, { kind: 'Pod', namespace: 'shop', name: 'web' })],
+      objects: {
+        '/api/v1/namespaces/shop/pods/web': {
+          metadata: { namespace: 'shop' },
+          spec: podSpec,
+          status: { phase: 'Pending' },
+        },
+        '/api/v1/namespaces/shop/persistentvolumeclaims/data': { spec: { volumeName: 'pv' } },
+        '/api/v1/persistentvolumes/pv': { spec: { nodeAffinity: { required: { nodeSelectorTerms: [onW1] } } } },
+      },
+    });
+  const withVolume = { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }] };
+  const tainted = (key: string, effect: string) =>
+    withNode(healthy, 'w1', { taints: [{ key, value: 'nodeshutdown', effect }] });
+
+  it.each([
+    [withNode(healthy, 'w1', { schedulable: false }), 'quorate node uncordon w1'],
+    [tainted('node.kubernetes.io/out-of-service', 'NoExecute'), 'quorate node unfence w1'],
+    [tainted('repair', 'NoSchedule'), 'quorate kubectl taint node w1 repair:NoSchedule-'],
+  ])('is a fault that fails a condition if that node is closed (%#)', async (seen, command) => {
+    const { verdict, findings, conditions } = await waiting(seen, withVolume);
+    expect([verdict, findings[0]?.command]).toEqual(['fault', command]);
+    expect(conditions).toContainEqual(expect.objectContaining({ id: 'workloads', state: 'failed' }));
+  });
+
+  it('is its own fault if it selects a node whose taint it does not tolerate', async () => {
+    const affinity = {
+      nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [onW1] } },
+    };
+    expect(await waiting(tainted('gpu', 'NoSchedule'), { affinity })).toMatchObject({
+      situations: [],
+      notes: [{ severity: 'blocked' }],
+    });
+  });
+
+  it.each([
+    ['1 Too many pods', 'fault'],
+    ['1 Insufficient memory', 'blocked'],
+  ])('gets no all-clear if that node has %s', async (why, severity) => {
+    const { findings } = await waiting(healthy, withVolume, `0/5 nodes are available: ${why}.`);
+    expect(findings.map(severityOf)).toEqual([severity]);
+  });
+
+  it('is a fault if the scheduler has not tried it', async () => {
+    const pod = {
+      metadata: { ...named('web', 300).metadata, namespace: 'shop' },
+      spec: { containers: [], schedulerName: 'default-scheduler' },
+      status: { phase: 'Pending' },
+    };
+    const claims = schedulingClaims([pod as unknown as V1Pod], healthy.takenAtMs);
+    expect((await diagnose({ claims, objects: { '/api/v1/namespaces/shop/pods/web': pod } })).situations).toMatchObject(
+      [{ command: expect.stringContaining('--component kube-scheduler') }],
+    );
+  });
+});
+
+it.each([
+  ['has no sandbox', 'False', 1],
+  ['has got its volumes', 'True', 0],
+])('a mount that last failed 50 minutes ago, of a Pending pod that %s', async (_what, status, notes) => {
+  const times = { firstTimestamp: ago(3_500), lastTimestamp: ago(3_000) };
+  const events = [event('kubelet', 'Pod', 'FailedMount', 'MountVolume.SetUp failed: exit status 32', times)];
+  const pod = { status: { phase: 'Pending', conditions: [{ type: 'PodReadyToStartContainers', status }] } };
+  const found = await diagnose({ events, objects: { '/api/v1/namespaces/shop/pods/web': pod } });
+  expect(found.notes).toHaveLength(notes);
 });
 
 it.each([

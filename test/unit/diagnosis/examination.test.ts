@@ -5,7 +5,7 @@ import { planOf } from '../../../src/change/engine/change-cluster.ts';
 import { PHASES, UP_PHASES } from '../../../src/change/up/phases.ts';
 import { retireMachine, withoutMachine } from '../../../src/change/up/retire-machine.ts';
 import { withKnownError } from '../../../src/diagnosis/advice/known-errors.ts';
-import { evaluateExamination } from '../../../src/diagnosis/rules/examination.ts';
+import { evaluateExamination } from '../../../src/diagnosis/examination.ts';
 import type { MachineFacts } from '../../../src/node/facts/facts.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { resultOf } from '../../../src/cluster/findings/condition.ts';
 import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import { oneVipHolder } from '../../../src/cluster/health/endpoint/endpoint.ts';
 import { disksTakeWrites } from '../../../src/cluster/health/hardware/disks.ts';
@@ -6,7 +7,7 @@ import { parsePings } from '../../../src/cluster/machines/links.ts';
 import type { Observation } from '../../../src/cluster/observed.ts';
 import { hardwareCauses } from '../../../src/diagnosis/causes/hardware.ts';
 import { fold } from '../../../src/diagnosis/fold.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { withLatency, withLoss, withStall } from '../../helpers/machines/hardware.ts';
 import { API_DOWN, healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
@@ -30,7 +31,7 @@ describe('a stalled disk', () => {
         does: expect.stringMatching(/^first cut the power/),
       },
     ]);
-    const states = [hung, healthy, unprobed].map((seen) => disksTakeWrites.check(spec, seen).state);
+    const states = [hung, healthy, unprobed].map((seen) => resultOf(disksTakeWrites, spec, seen).state);
     expect(states).toEqual(['failed', 'ok', 'not-applicable']);
   });
 
@@ -53,7 +54,7 @@ describe('a stalled disk', () => {
   });
 
   it('can hide the holder of the virtual IP', () => {
-    const { detail } = oneVipHolder.check(spec, { ...withStall('hung')(healthy, 'cp1'), vipHolders: [] });
+    const { detail } = resultOf(oneVipHolder, spec, { ...withStall('hung')(healthy, 'cp1'), vipHolders: [] });
     expect(detail).toContain('responds, but no reachable machine holds it');
   });
 
@@ -91,7 +92,7 @@ describe('a link', () => {
     ['w1', ['link-faulty', 'load-balancer-trouble']],
   ])('of %s explains failed checks of another API server only if etcd uses it', (name, ids) => {
     const link = situationsOf(spec, withLoss(healthy, name))[0] ?? expect.fail('no finding');
-    const checks: Situation = { ...link, id: 'load-balancer-trouble', machine: 'w2', explains: [], targets: ['cp3'] };
+    const checks: Situation = { ...link, id: 'load-balancer-trouble', machine: 'w2', targets: ['cp3'] };
     expect(fold([link, checks], hardwareCauses(spec, [link, checks])).map(({ id }) => id)).toEqual(ids);
   });
 

@@ -57,9 +57,12 @@ describe('API servers', () => {
   });
 
   it('without a limit have what their machine has left', () => {
-    const records = () => [gauge('memory', 'kube-apiserver', 4 * GIB, 0), gauge('memory', 'machine', 5 * GIB, 8 * GIB)];
+    const records = () => [
+      gauge('memory', 'kube-apiserver', 4 * GIB, 0),
+      gauge('memory', 'machine', 5.5 * GIB, 8 * GIB),
+    ];
     expect(look(reportsOf(records))).toMatchObject({
-      line: 'memory on cp1: 5 GiB of 8 GiB (63 %; up to 88 % if a control plane fails)',
+      line: 'memory on cp1: 5.5 GiB of 8 GiB (69 %; up to 94 % if a control plane fails)',
       notes: [expect.stringMatching(/^the machine can come close/)],
     });
   });
@@ -96,6 +99,19 @@ it('a full range of Service addresses is a note', () => {
     line: 'Service addresses: 254 of 254 (100 %)',
     situations: [],
     notes: [expect.stringContaining('ServiceCIDR')],
+  });
+});
+
+it("MetalLB's pool has a gauge", () => {
+  const addonChecks = { 'service-addresses': { summary: '', problems: [], pool: { used: 45, limit: 50 } } };
+  expect(
+    look(
+      reportsOf(() => []),
+      { ...healthy, inspection: { addonChecks } },
+    ),
+  ).toMatchObject({
+    line: 'addresses for Services of type LoadBalancer: 45 of 50 (90 %)',
+    notes: [expect.stringContaining('add a free range to services.addresses')],
   });
 });
 

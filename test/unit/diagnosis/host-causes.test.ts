@@ -10,7 +10,7 @@ import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
 import { machinesToCompare } from '../../../src/diagnosis/advice/suspects.ts';
 import { hostsOf } from '../../../src/diagnosis/causes/host-settings.ts';
 import { profileOf } from '../../../src/diagnosis/peers/compare.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import type { MachineSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
@@ -124,6 +124,13 @@ it.each<[string, readonly Edit[], string]>([
   ['a blackhole', [add('routes', 'blackhole 10.42.0.0/24')], 'ip route del blackhole 10.42.0.0/24'],
   ['no default route', [[/^default via .*\n/m, '']], 'ip route add default via 10.87.63.1'],
   ['strict rp_filter', [[/(?<=conf\.all\.rp_filter = )\d/, '1']], 'sysctl -w net.ipv4.conf.all.rp_filter=2'],
+  ['a policy rule', [add('rules', '100:\tfrom all to 10.42.0.0/16 lookup 7')], 'ip rule del priority 100'],
+  ["another network's policy rule", [add('rules', '100:\tfrom 192.0.2.0/24 lookup 7')], 'nft list ruleset'],
+  [
+    'no forwarding on one device',
+    [[/(?<=conf\.host0\.forwarding = )1/, '0']],
+    'sysctl -w net.ipv4.conf.host0.forwarding=1',
+  ],
   ["another port's rule", [table('tcp dport 25 drop # handle 3')], 'nft list ruleset'],
   ["another network's blackhole", [add('routes', 'blackhole 192.0.2.0/24')], 'nft list ruleset'],
   [
@@ -139,6 +146,20 @@ it.each<[string, readonly Edit[], string]>([
   ['a FORWARD chain that accepts pods', [DROP, ACCEPTED], 'nft list ruleset'],
 ])('a node that is cut off, with %s', (_what, edits, command) => {
   expect(commands(advice(cutOff('w1'), edits))).toEqual([expect.stringContaining(command)]);
+});
+
+it('a rule that drops nothing is still evidence against a node that is cut off', () => {
+  const rule = '-A INPUT -s 10.42.0.0/16 -j MARK --set-xmark 0x8000/0x8000';
+  expect(advice(cutOff('w1'), [[/^(?=-A INPUT)/m, `${rule}\n`]])).toMatchObject([
+    {
+      found: expect.arrayContaining([
+        expect.stringMatching(/^w1 differs from its healthy peers in its firewall: .*MARK/),
+      ]),
+      kind: 'inspect',
+      command: 'quorate machine exec w1 -- iptables-nft-save',
+      does: expect.stringContaining('-D INPUT -s 10.42.0.0/16 -j MARK'),
+    },
+  ]);
 });
 
 const DROP_IN = '/etc/systemd/system/kubelet.service.d/site.conf';
@@ -175,8 +196,10 @@ it.each<[string, readonly Edit[], string]>([
   ],
   ['unheard of', [add('processes', 'T 812 containerd')], 'kill -CONT 812'],
   ['context deadline exceeded', [table('tcp dport 7445 drop # handle 2')], 'nft delete rule inet site in handle 2'],
+  // An old difference in the failing layer comes before the guess, and is not undone unseen.
+  ['unheard of', [dropIn('TasksMax=5000')], `w1 -- cat ${DROP_IN}`],
   // These differences are no evidence.
-  ['unheard of', [dropIn('TasksMax=5000'), [/192\.0\.2\.53/, '192.0.2.54'], DROP], 'reboot w1 --repair'],
+  ['unheard of', [[/192\.0\.2\.53/, '192.0.2.54'], DROP], 'reboot w1 --repair'],
   ['content digest sha256:1a: not found', [dropIn('TasksMax=5'), RECENT], 'reboot w1 --repair'],
 ])('a node that says "%s" (%#)', (error, edits, command) => {
   expect(commands(advice(notReady, edits, ['w1'], error))).toEqual([expect.stringContaining(command)]);
@@ -201,7 +224,7 @@ it('an empty or unexecutable runc is a finding, and a replaced one is not', () =
 });
 
 it('no note about the next boot stands below "needs no recovery"', () => {
-  const notes = [{ id: 'next-boot', text: 'w1: a file was changed', more: '' }] as const;
+  const notes = [{ id: 'next-boot', severity: 'risk', text: 'w1: a file was changed', more: '' }] as const;
   const diagnosis = { cluster: 'a', situations: [], checks: [], problems: [], unexplained: [] };
   expect(advice(healthy, [])).toEqual([]);
   expect(renderDiagnosis(diagnosis, PLAIN_THEME)).toContain('needs no recovery');

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { PHASES } from '../../../src/change/up/phases.ts';
 import { evaluate } from '../../../src/cluster/findings/condition.ts';
-import type { Finding } from '../../../src/cluster/findings/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
 import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { parseMachineFacts } from '../../../src/cluster/machines/machine-facts.ts';
@@ -11,7 +11,7 @@ import { lowestLayers } from '../../../src/diagnosis/causes/layers.ts';
 import { fold } from '../../../src/diagnosis/fold.ts';
 import { readLogs } from '../../../src/diagnosis/gather/logs.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import { lastErrorOfPod, lastErrorOfUnit } from '../../../src/machines/last-error.ts';
 import type { UnitState } from '../../../src/node/facts/facts.ts';
@@ -196,7 +196,7 @@ it("blames a node's failing DNS on its own fault first, and never on another tha
   const fault = (machine: string, more: object = {}) => ({ title: machine, layer: 'runtime', machine, ...more });
   const dns = { title: 'DNS', layer: 'add-ons', on: 'any', machines: ['w2'] };
   const folded = (...faults: object[]) => {
-    const all = [...faults, dns] as Finding[];
+    const all = [...faults, dns] as Situation[];
     return fold(all, lowestLayers(all)).map(({ title, consequences = [] }) => [title, ...consequences].join('>'));
   };
   expect(folded(fault('w1'))).toEqual(['w1>DNS']);

@@ -3,7 +3,7 @@ import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { readSandboxFailures } from '../../../src/cluster/pods/sandbox-failures.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 import { withDead, withNode } from '../change/up/scenario.ts';

@@ -3,8 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { evaluate, lowestCause } from '../../../src/cluster/findings/condition.ts';
 import { hasJustStarted } from '../../../src/cluster/findings/starting.ts';
-import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
-import { healthNotes } from '../../../src/cluster/health/notes.ts';
+import { HEALTH_CONDITIONS, healthNotes } from '../../../src/cluster/health/health.ts';
 import { findByName } from '../../../src/core/per-object.ts';
 import { nextLook } from '../../../src/diagnosis/advice/next-look.ts';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
@@ -13,8 +12,7 @@ import { recentEvents } from '../../../src/diagnosis/reports/history.ts';
 import { isErrorLine } from '../../../src/machines/last-error.ts';
 import { WRITTEN_DIR } from '../../../src/node/paths.ts';
 import { SA_KEY_PATH } from '../../../src/pki/names.ts';
-import type { Seen } from '../../helpers/observed.ts';
-import { healthyCluster, longAfterBoot } from '../../helpers/observed.ts';
+import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 import { withDead, withFacts, withMembers, withNode } from '../change/up/scenario.ts';
 

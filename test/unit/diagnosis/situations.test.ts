@@ -2,7 +2,7 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { ObservedMachine } from '../../../src/cluster/observed.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 

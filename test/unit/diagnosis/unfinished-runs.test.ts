@@ -4,11 +4,11 @@ import { expect, it } from 'vitest';
 import type { RebootEntry } from '../../../src/change/power/reboot/reboot-progress.ts';
 import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import { shutdownNotes } from '../../../src/cluster/health/machines/graceful-shutdown.ts';
-import { healthNotes } from '../../../src/cluster/health/notes.ts';
 import { parseNextBoot } from '../../../src/cluster/machines/next-boot.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
-import { withoutRebootNotes, withUnfinishedRuns } from '../../../src/diagnosis/causes/unfinished-runs.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { withUnfinishedRuns } from '../../../src/diagnosis/causes/unfinished-runs.ts';
+import { judge } from '../../../src/diagnosis/judge.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../src/node/kubelet/node-labels.ts';
 import { API_DOWN, healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
@@ -35,7 +35,7 @@ function commands(seen: Seen, entry?: Partial<RebootEntry>, more: readonly Situa
   const { situations } = withAdvice(spec, seen, { situations: [...situationsOf(spec, seen), ...more] });
   const found = withUnfinishedRuns(spec, seen, reboots, situations);
   expect(unexplainedProblems(spec, seen, found)).toEqual([]);
-  const notes = withoutRebootNotes(reboots, healthNotes(spec, seen));
+  const notes = judge(spec, { observed: seen, reboots }).notes;
   return [...found.map(({ command }) => command), ...notes.flatMap(({ fix }) => fix ?? [])];
 }
 
@@ -71,7 +71,7 @@ it('a kubelet that a repair has just stopped gets no note that would start it', 
 });
 
 it('a cause that would stop the run again is fixed first', () => {
-  const cause = { id: 'node-broken', machine: 'w1', title: '', found: [], explains: [], does: '' } as const;
+  const cause = { id: 'node-broken', machine: 'w1', title: '', found: [], does: '' } as const;
   const command = 'quorate machine exec w1 -- swapoff --all';
   expect(commands(drained, { repair: 'renewed' }, [{ ...cause, kind: 'repair', command }])).toEqual([command]);
 });

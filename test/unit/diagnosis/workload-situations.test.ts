@@ -9,7 +9,7 @@ import type { ProbedConnection } from '../../../src/cluster/network/network.ts';
 import type { ClusterInspection } from '../../../src/cluster/observe/inspect-cluster.ts';
 import { workloadKey } from '../../../src/cluster/pods/pod-trouble.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
-import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import { healthyCluster, type Seen, withoutFormedMark } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
+import { noteOf } from '../../../src/cluster/findings/views.ts';
 import { productionNotes } from '../../../src/doctor/production-notes.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 
 const FILE = renderClusterYaml({ driver: 'ssh' });
-const notes = (text: string) => productionNotes(parseSpec(text, 'cluster.yaml').spec);
+const notes = (text: string) => productionNotes(parseSpec(text, 'cluster.yaml').spec).map(noteOf);
 const ids = (text: string) => notes(text).map(({ id }) => id);
 
 it('the file of init has notes, which their settings end', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { openFleet } from '../../../src/change/open/open-fleet.ts';
-import { failed, ok } from '../../../src/cluster/findings/condition.ts';
+import { type ConditionResult, failed, ok } from '../../../src/cluster/findings/condition.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import type { Goal } from '../../../src/lab/exercise.ts';
 import { checkGoals, HEALTHY_CLUSTER_GOALS } from '../../../src/lab/goals.ts';
@@ -61,8 +61,8 @@ describe('the goals of a whole cluster', () => {
 });
 
 describe('a trial', () => {
-  const goal = (id: string, result = ok('')): Goal => ({ id, title: id, check: () => result });
-  const trial = (id: string, result = ok('')): Goal => ({ ...goal(id, result), isTrial: true });
+  const goal = (id: string, result: ConditionResult = ok('')): Goal => ({ id, title: id, check: () => result });
+  const trial = (id: string, result: ConditionResult = ok('')): Goal => ({ ...goal(id, result), isTrial: true });
 
   it('breaks nothing before all other goals are reached', async () => {
     const goals = [goal('a'), goal('b', failed('no')), goal('c'), trial('d')];

@@ -1,6 +1,7 @@
 // What `validate` says of a CA that only Go accepts. Python verifies with OpenSSL, which judges these chains too.
 import { afterAll, describe, expect, it } from 'vitest';
 import { checkNamedCas } from '../../../src/cluster/certificates/notes.ts';
+import { noteOf } from '../../../src/cluster/findings/views.ts';
 import { CA_EXTENSIONS, CompanyPki } from '../../helpers/pki/company-pki.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 
@@ -12,7 +13,7 @@ type Extensions = Partial<Record<'root' | 'ca', readonly string[]>>;
 async function warnings({ root = CA_EXTENSIONS, ca = CA_EXTENSIONS }: Extensions): Promise<string> {
   pki.issue('root', { extensions: root });
   const files = pki.issue('ca', { by: 'root', extensions: ca });
-  const notes = await checkNamedCas(makeSpec({ overrides: { pki: { ca: files } } }));
+  const notes = (await checkNamedCas(makeSpec({ overrides: { pki: { ca: files } } }))).map(noteOf);
   return notes.map(({ text }) => text).join('\n');
 }
 

@@ -1,6 +1,6 @@
 // The plan of `quorate machine reboot`: which machines, in which order, and what their users should know.
 import { whyNotRepairable } from '../../../cluster/advice/node-repair.ts';
-import { bootNotes } from '../../../cluster/health/notes.ts';
+import { bootNotes } from '../../../cluster/health/machines/next-boot.ts';
 import type { Observed } from '../../../cluster/observed.ts';
 import { clusterView, runsEtcd } from '../../../cluster/view/view.ts';
 import type { Context } from '../../../core/context.ts';
@@ -165,7 +165,7 @@ function rebootStep(
     : verb;
   const own = seen.machines[name];
   const risks = own === undefined ? [] : bootNotes(spec, { ...seen, machines: { [name]: own } });
-  const warnings = [...outages(spec, machine), ...risks.map(({ text }) => text)].map((warning) => ({ warning }));
+  const warnings = [...outages(spec, machine), ...risks.map(({ title }) => title)].map((warning) => ({ warning }));
   const isUp = own?.facts !== undefined;
   const isDrained = canDrain(seen, machine);
   const components = componentsOf(spec, machine);

@@ -1,14 +1,7 @@
 import { count } from '../../../core/terminal/format.ts';
 import { type AddonEntry, listsAddons } from '../../../spec/settings/charts.ts';
-import {
-  type Condition,
-  clusterProblem,
-  expectNoProblems,
-  failed,
-  NOT_CHECKED,
-  notApplicable,
-  unknown,
-} from '../../findings/condition.ts';
+import { type Condition, NOT_CHECKED, notApplicable, ok, unknown } from '../../findings/condition.ts';
+import { failing } from '../../findings/finding.ts';
 import { type InstalledCharts, workloadsOf } from './observe.ts';
 import { releaseName } from './record.ts';
 import { historyOf } from './releases.ts';
@@ -19,16 +12,19 @@ export const listedAddonsRun: Condition = {
   title: 'the add-ons of cluster.yaml are installed and ready',
   isAboutPast: true,
   appliesTo: listsAddons,
-  check: ({ addons = [] }, { charts }) => {
+  find: ({ addons = [] }, { charts }) => {
+    if (addons.length === 0 || charts === undefined) return [];
+    if (charts.problem !== undefined) return [failing('listed-addons', `cannot check: ${charts.problem}`)];
+    return addons.flatMap((entry) =>
+      problemsOf(entry, charts).map((text) => failing('listed-addons', `${entry.name}: ${text}`)),
+    );
+  },
+  summarize: ({ addons = [] }, { charts }) => {
     if (addons.length === 0) return notApplicable('cluster.yaml lists none');
     if (charts === undefined) return unknown(NOT_CHECKED);
-    if (charts.problem !== undefined) return failed(`cannot check: ${charts.problem}`);
-    const problems = addons.flatMap((entry) =>
-      problemsOf(entry, charts).map((text) => clusterProblem(`${entry.name}: ${text}`)),
-    );
     const handedOver = addons.filter(({ name }) => charts.records.some((one) => one.name === name && one.handedOver));
     const aside = handedOver.length === 0 ? '' : `; handed over: ${handedOver.map(({ name }) => name).join(', ')}`;
-    return expectNoProblems(problems, `${count(addons.length - handedOver.length, 'add-on')}${aside}`);
+    return ok(`${count(addons.length - handedOver.length, 'add-on')}${aside}`);
   },
 };
 

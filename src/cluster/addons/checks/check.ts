@@ -4,8 +4,8 @@ import { scaled } from '../../../core/time/time-factor.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Addon } from '../../../node/addons/addon.ts';
 import type { NextStep } from '../../advice/next-step.ts';
-import type { ConditionId } from '../../findings/condition.ts';
-import type { Note } from '../../findings/notes.ts';
+import type { Finding } from '../../findings/finding.ts';
+import type { ConditionId } from '../../findings/needs.ts';
 import { apiOf, type KubeClient } from '../../kube/client.ts';
 import { listAt } from '../../kube/resources.ts';
 import type { Observation } from '../../observed.ts';
@@ -40,11 +40,13 @@ export interface AddonCheckResult {
   readonly notes?: readonly AddonNote[];
   /** The claims that `problems` and `notes` report, as namespace/name. */
   readonly claims?: readonly string[];
+  /** How many of the addresses that Services can get are taken. */
+  readonly pool?: { readonly used: number; readonly limit: number };
   /** Why there was nothing to judge yet. */
   readonly notApplicable?: string;
 }
 
-export type AddonNote = Pick<AddonProblem, 'found' | 'command'> & Partial<Pick<Note, 'id' | 'more'>>;
+export type AddonNote = Pick<AddonProblem, 'found' | 'command'> & Partial<Pick<Finding, 'id' | 'severity' | 'more'>>;
 
 export interface AddonProblem extends NextStep {
   /** For diagnose, if the add-on itself may not be at fault. */

@@ -1,13 +1,13 @@
 // What `plan`, `health` and `diagnose` say of edited objects, whether a check fails or not.
 import { groupBy } from '../../../core/group-by.ts';
 import { abbreviateNames } from '../../../core/text.ts';
-import type { Note } from '../../findings/notes.ts';
+import type { Finding } from '../../findings/finding.ts';
 import type { Observation } from '../../observed.ts';
 import { describeEdit, type ObjectEdit, objectName, restoreCommand } from './edit.ts';
 
 const more = 'docs/runbooks/changed-by-hand.md';
 
-export function editNotes({ inspection }: Observation): readonly Note[] {
+export function editNotes({ inspection }: Observation): readonly Finding[] {
   const error = inspection?.errors?.edits;
   if (error !== undefined) return [uncheckedNote('objects', error)];
   const { edits = [], unchecked = [] } = inspection?.edits ?? {};
@@ -19,12 +19,12 @@ export function editNotes({ inspection }: Observation): readonly Note[] {
   ];
 }
 
-function editNote(edit: ObjectEdit): Note {
-  const note = { id: 'object-edited', text: describeEdit(edit), more } as const;
-  if (edit.method !== 'pending') return { ...note, fix: restoreCommand([edit]) };
-  return { ...note, text: `${note.text}; quorate up overwrites the edit with a new version of the object` };
+function editNote(edit: ObjectEdit): Finding {
+  const note = { id: 'object-edited', severity: 'note', title: describeEdit(edit), more } as const;
+  if (edit.method !== 'pending') return { ...note, command: restoreCommand([edit]) };
+  return { ...note, title: `${note.title}; quorate up overwrites the edit with a new version of the object` };
 }
 
-function uncheckedNote(what: string, why: string): Note {
-  return { id: 'objects-unchecked', text: `cannot check ${what} for edits: ${why}`, more };
+function uncheckedNote(what: string, why: string): Finding {
+  return { id: 'objects-unchecked', severity: 'note', title: `cannot check ${what} for edits: ${why}`, more };
 }

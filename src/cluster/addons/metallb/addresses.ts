@@ -19,14 +19,14 @@ import {
   nameOf,
 } from '../checks/check.ts';
 import { checkBgpSessions } from './bgp-check.ts';
+import { type Pool, poolUse, usedUp } from './pool.ts';
 
 export const EXCLUDED_LABEL = 'node.kubernetes.io/exclude-from-external-load-balancers';
 const KUBECTL = `quorate kubectl -n ${METALLB_NAMESPACE}`;
 
 /** The fields of go.universe.tf/metallb/api/v1beta1 that are read here. */
 interface Custom extends Named {
-  readonly spec?: {
-    readonly addresses?: readonly string[];
+  readonly spec?: Pool['spec'] & {
     readonly nodeSelectors?: unknown;
     readonly serviceSelectors?: unknown;
     readonly preferredNodeSelectors?: unknown;
@@ -55,8 +55,9 @@ export const announceAddresses: AddonCheck = {
   pods: { namespace: METALLB_NAMESPACE, names: ['controller', 'speaker'] },
   run: async (input) => {
     const { kube, observed, seen } = input;
-    const [services, states, byArp, byBgp] = await Promise.all([
+    const [services, pools, states, byArp, byBgp] = await Promise.all([
       readBalancedServices(kube),
+      listMetallb(input, 'ipaddresspools'),
       listMetallb(input, 'configurationstates'),
       listMetallb(input, 'servicel2statuses'),
       listMetallb(input, 'servicebgpstatuses'),
@@ -78,22 +79,38 @@ export const announceAddresses: AddonCheck = {
     const onLink = servicesOf(byArp);
     const announced = [...onLink, ...servicesOf(byBgp)];
     const due = services.filter((one) => !announced.includes(nameOf(one)) && isOverdue(observed, changedAt(one)));
-    const { notes, problems } = await unassigned(
+    const use = poolUse(pools, services);
+    const pool = use && { used: use.used, limit: use.limit };
+    const pending = services.filter((one) => !addressOf(one));
+    // No wait helps these, so they get no grace.
+    const starved = use && use.used >= use.limit ? pending.filter(takesAnyAddress) : [];
+    const { notes, problems: stuck } = await unassigned(
       input,
-      due.filter((one) => !addressOf(one)),
+      due.filter((one) => pending.includes(one) && !starved.includes(one)),
     );
+    const problems = [...(use && starved.length > 0 ? [usedUp(use, starved)] : []), ...stuck];
     const silent = await unannounced(input, due.filter(addressOf));
-    const summary = `${new Set(announced).size} of ${count(services.length, 'Service')}`;
-    if (!usesBgp(input)) return { summary, problems: [...problems, ...silent], notes };
+    const waits = pending.length === 0 ? '' : `, ${pending.length} without an address`;
+    const summary = `${new Set(announced).size} of ${count(services.length, 'Service')}${waits}`;
+    if (!usesBgp(input)) return { summary, problems: [...problems, ...silent], notes, pool };
     const routed = services.filter((one) => !onLink.includes(nameOf(one)));
     const bgp = await checkBgpSessions(input, new Map(routed.map((one) => [nameOf(one), addressOf(one)])));
     return {
       summary: `${summary}, ${bgp.summary}`,
       problems: [...problems, ...silent, ...bgp.problems],
       notes: [...(bgp.notes ?? []), ...notes],
+      pool,
     };
   },
 };
+
+/** It asks for no particular address or pool, and is not IPv6 only. */
+function takesAnyAddress({ metadata, spec }: V1Service): boolean {
+  const wishes = Object.keys(metadata?.annotations ?? {}).filter((key) =>
+    /^metallb\..*\/(loadBalancerIPs|address-pool)$/.test(key),
+  );
+  return !spec?.loadBalancerIP && wishes.length === 0 && spec?.ipFamilies?.includes('IPv4') !== false;
+}
 
 function usesBgp({ fleet }: AddonCheckInput): boolean {
   return fleet.spec.services?.bgp !== undefined;
@@ -109,7 +126,7 @@ function invalidConfiguration(input: AddonCheckInput, { status }: Custom): Addon
   };
 }
 
-/** The controller reports a full pool, or an address that it cannot give. Without a word from it, it is stuck. */
+/** The controller reports an address that it cannot give. Without a word from it, it is stuck. */
 async function unassigned({ kube, observed }: AddonCheckInput, services: readonly V1Service[]) {
   const [notes, stuck]: [Pick<AddonProblem, 'found' | 'command'>[], string[]] = [[], []];
   for (const service of services) {

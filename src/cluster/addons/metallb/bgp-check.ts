@@ -20,7 +20,7 @@ import { hasSession, readSessions, type Sessions } from './sessions.ts';
 import { lastPeerError, readSpeakerLog } from './speaker-log.ts';
 
 const NODES_AT_ONCE = 32;
-const NOTE = { id: 'bgp-session', more: 'docs/guides/bgp.md' } as const;
+const NOTE = { id: 'bgp-session', severity: 'note', more: 'docs/guides/bgp.md' } as const;
 
 interface Speaker {
   readonly node: string;

@@ -1,4 +1,4 @@
-// Whether the control plane would fail over, as a health condition and as a situation.
+// Whether the control plane would fail over, and what is in the way.
 
 import { count } from '../../../core/terminal/format.ts';
 import { isOurs } from '../../../spec/owners.ts';
@@ -6,41 +6,39 @@ import { toleranceCaveats } from '../../failover/describe.ts';
 import { describePath } from '../../failover/outage.ts';
 import { type Tolerance, toleranceOf } from '../../failover/tolerance.ts';
 import { canProbe, topologyOf } from '../../failover/topology.ts';
-import {
-  type Condition,
-  failedWith,
-  notApplicable,
-  ok,
-  type Problem,
-  unchecked,
-  unknown,
-} from '../../findings/condition.ts';
-import { explainsAll, explainsOn } from '../../findings/explains.ts';
-import type { SituationRule } from '../../findings/finding.ts';
-import { problemOf } from '../../findings/finding.ts';
+import { type Condition, notApplicable, ok, unknown } from '../../findings/condition.ts';
+import { broken, type Finding, failing, type SituationRule } from '../../findings/finding.ts';
 import { faultyStandbys } from './standbys.ts';
 
 /** Other conditions report an outage that has begun. */
-function problemsOf({ risks: all, paths }: Tolerance): readonly Problem[] {
+function failuresOf({ risks: all, paths }: Tolerance): readonly Finding[] {
   const risks = all.filter(({ byDesign, machines }) => !byDesign && machines.length > 0);
   const blocked = paths.filter(({ state }) => state === 'blocked');
-  if (risks.length === 0) return blocked.map((path) => ({ text: describePath(path), machines: [path.from, path.to] }));
+  if (risks.length === 0) return blocked.map((path) => failing('failover', describePath(path), [path.from, path.to]));
   // A risk names the machines that the cluster depends on, not those that are broken.
   const machines = [...new Set(blocked.flatMap(({ from, to }) => [from, to]))];
   const subject = risks.every(({ stops }) => stops === 'endpoint') ? 'endpoint' : undefined;
-  return toleranceCaveats({ risks, paths, verified: true }).map((text) => ({ text, machines, subject }));
+  return toleranceCaveats({ risks, paths, verified: true }).map((text) =>
+    failing('failover', text, machines, { subject }),
+  );
 }
 
 export const failoverWorks: Condition = {
   id: 'failover',
   title: 'the control plane can fail over',
-  check: (spec, observed) => {
-    if (observed.inspection?.paths === undefined) return unchecked(observed, 'paths');
+  inspects: 'paths',
+  find: (spec, observed) => {
+    const isProbed = observed.inspection?.paths !== undefined;
+    // A run waits without these probes, and must not wait for a standby that it has stopped.
+    const standbys = faultyStandbys(spec, observed).map(
+      (one): Finding => (isProbed ? { ...one, fails: 'failover', detail: `${one.title} (${one.command})` } : one),
+    );
+    const risks = isProbed ? failuresOf(toleranceOf(spec, observed)) : [];
+    return [...risks, ...blockedFailoverPaths(spec, observed), ...standbys];
+  },
+  summarize: (spec, observed) => {
     const tolerance = toleranceOf(spec, observed);
-    const faults = faultyStandbys(spec, observed).map((one) => problemOf(one, `${one.title} (${one.command})`));
-    const problems = [...problemsOf(tolerance), ...faults];
     const caveats = toleranceCaveats(tolerance).join('; ');
-    if (problems.length > 0) return failedWith(problems);
     if (!tolerance.verified)
       return tolerance.paths.some((path) => canProbe(spec, path)) ? unknown(caveats) : notApplicable(caveats);
     const { balancers, vipHolders } = topologyOf(spec, observed);
@@ -53,7 +51,7 @@ export const failoverWorks: Condition = {
   },
 };
 
-export const blockedFailoverPaths: SituationRule = (spec, observed) => {
+const blockedFailoverPaths: SituationRule = (spec, observed) => {
   const tolerance = toleranceOf(spec, observed);
   const blocked = tolerance.paths.filter(({ state }) => state === 'blocked');
   const ends = blocked.flatMap(({ from, to }) => [to, from]);
@@ -72,8 +70,9 @@ export const blockedFailoverPaths: SituationRule = (spec, observed) => {
       id: 'node-cut-off',
       kind: 'inspect',
       title: `${what} ${ports.size === 1 ? 'is' : 'are'} blocked between ${all.toSorted().join(' and ')}`,
-      found: problemsOf(tolerance).map(({ text }) => text),
-      explains: [...explainsAll(['failover']), ...(isVrrpBlocked ? explainsOn(names, ['vip']) : [])],
+      found: failuresOf(tolerance).map(({ title }) => title),
+      breaks: isVrrpBlocked ? 'vip' : undefined,
+      covers: broken('failover'),
       machines: names,
       does: `shows the firewall of each; allow ${what} on each of these machines, and in the network between them`,
       command: `quorate machine exec ${names.join(',')} -- nft list ruleset`,

@@ -6,17 +6,8 @@ import { NODE_BALANCER_UNIT } from '../../../node/load-balancers/node-balancer.t
 import { NODE_BALANCER } from '../../../spec/network/node-api.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../../spec/types.ts';
 import { allOf, inspectWith, type NextStep, onMachine, repairWith, repairWithUp } from '../../advice/next-step.ts';
-import {
-  type Condition,
-  clusterProblem,
-  expectNoProblems,
-  failed,
-  NOT_CHECKED,
-  requireAllMachines,
-  unknown,
-} from '../../findings/condition.ts';
-import { explainsAll, explainsOn } from '../../findings/explains.ts';
-import type { Finding } from '../../findings/finding.ts';
+import { type Condition, NOT_CHECKED, ok, requireAllMachines, unknown } from '../../findings/condition.ts';
+import { type Finding, failing, type Situation } from '../../findings/finding.ts';
 import type { Observation } from '../../observed.ts';
 
 interface Fault {
@@ -75,18 +66,31 @@ function faultsOf(spec: ClusterSpec, observed: Observation): readonly SharedFaul
   }));
 }
 
+function findingOf({ machines }: Observation, { what, next, targets, nodes }: SharedFault): Finding {
+  const failure = failing('node-balancers', what, nodes);
+  if (next === undefined) return failure;
+  const hasServer = (name: string): boolean =>
+    Object.values(machines[name]?.facts?.endpoint?.nodeBackends ?? {}).some((state) => state.startsWith('UP'));
+  return {
+    ...failure,
+    id: 'load-balancer-trouble',
+    title: 'a node cannot use every API server',
+    detail: what,
+    found: [what],
+    layer: 'kubelet',
+    ...(targets && { targets }),
+    isContained: nodes.every(hasServer),
+    ...next,
+  };
+}
+
 export const nodeBalancersWork: Condition = {
   id: 'node-balancers',
   title: "every node's load balancer sees every ready API server",
   appliesTo: ({ loadBalancer }) => loadBalancer.nodeLocal === true,
-  check: (spec, observed) => {
-    const problems = faultsOf(spec, observed).map(({ what, nodes }) => ({ text: what, machines: nodes }));
-    return requireAllMachines(
-      spec.machines.filter(isNode),
-      observed,
-      expectNoProblems(problems, `at ${NODE_BALANCER.authority}`),
-    );
-  },
+  find: (spec, observed) => faultsOf(spec, observed).map((fault) => findingOf(observed, fault)),
+  summarize: (spec, observed) =>
+    requireAllMachines(spec.machines.filter(isNode), observed, ok(`at ${NODE_BALANCER.authority}`)),
 };
 
 export const endpointRecordsMatch: Condition = {
@@ -95,51 +99,32 @@ export const endpointRecordsMatch: Condition = {
   // Only the owner can change DNS, so no run waits for it.
   isAboutPast: true,
   appliesTo: ({ endpoint }) => endpoint.isRoundRobin === true,
-  check: (spec, { endpoint }) => {
-    if (endpoint === undefined) return unknown(NOT_CHECKED);
-    const { host } = spec.endpoint;
-    const all = controlPlanes(spec)
-      .map(({ address }) => address)
-      .join(', ');
-    if (endpoint.records === undefined)
-      return failed(`${host} does not resolve on this host; it needs A records for ${all}`);
-    const { missing, stale } = endpoint.records;
-    const changes = [
-      ...missing.map((address) => `add the record ${host}. A ${address}`),
-      ...stale.map((address) => `delete the record ${host}. A ${address}`),
+  find: (spec, observed): readonly Situation[] => {
+    const detail = wrongRecords(spec, observed).join('; ');
+    if (detail === '') return [];
+    return [
+      {
+        id: 'load-balancer-trouble',
+        title: "the endpoint's DNS records do not match the control planes",
+        found: [detail, 'nodes do not depend on these records'],
+        fails: 'endpoint-records',
+        detail,
+        ...inspectWith(`getent ahostsv4 ${spec.endpoint.host}`, 'shows the records; correct them in your DNS zone'),
+      },
     ];
-    return expectNoProblems(changes.map(clusterProblem), host);
   },
+  summarize: (spec, { endpoint }) => (endpoint === undefined ? unknown(NOT_CHECKED) : ok(spec.endpoint.host)),
 };
 
-export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readonly Finding[] {
-  const id = 'load-balancer-trouble';
-  const hasServer = (name: string): boolean =>
-    Object.values(observed.machines[name]?.facts?.endpoint?.nodeBackends ?? {}).some((state) => state.startsWith('UP'));
-  const ofNodes = faultsOf(spec, observed).flatMap(({ what, next, targets, nodes }): Finding[] =>
-    next === undefined
-      ? []
-      : [
-          {
-            id,
-            title: 'a node cannot use every API server',
-            found: [what],
-            explains: explainsOn(nodes, ['node-balancers']),
-            layer: 'kubelet',
-            machines: nodes,
-            ...(targets && { targets }),
-            isContained: nodes.every(hasServer),
-            ...next,
-          },
-        ],
-  );
-  const records = spec.endpoint.isRoundRobin && endpointRecordsMatch.check(spec, observed);
-  if (records?.state !== 'failed') return ofNodes;
-  const next = inspectWith(`getent ahostsv4 ${spec.endpoint.host}`, 'shows the records; correct them in your DNS zone');
-  const found = [records.detail, 'nodes do not depend on these records'];
-  const explains = explainsAll(['endpoint-records']);
+function wrongRecords(spec: ClusterSpec, { endpoint }: Observation): readonly string[] {
+  if (endpoint === undefined) return [];
+  const { host } = spec.endpoint;
+  const all = controlPlanes(spec).map(({ address }) => address);
+  if (endpoint.records === undefined)
+    return [`${host} does not resolve on this host; it needs A records for ${all.join(', ')}`];
+  const { missing, stale } = endpoint.records;
   return [
-    ...ofNodes,
-    { id, title: "the endpoint's DNS records do not match the control planes", found, explains, ...next },
+    ...missing.map((address) => `add the record ${host}. A ${address}`),
+    ...stale.map((address) => `delete the record ${host}. A ${address}`),
   ];
 }

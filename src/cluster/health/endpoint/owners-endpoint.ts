@@ -7,25 +7,18 @@ import { inspectWith, onMachine, repairWith } from '../../advice/next-step.ts';
 import { describeRisk } from '../../failover/describe.ts';
 import { type BalancerFault, type OwnersEndpoint, ownersEndpoint } from '../../failover/owners-endpoint.ts';
 import { toleranceOf } from '../../failover/tolerance.ts';
-import {
-  type Condition,
-  expectNoProblems,
-  notApplicable,
-  type Problem,
-  requireAllMachines,
-} from '../../findings/condition.ts';
-import { explainsAll, explainsOn } from '../../findings/explains.ts';
-import type { Finding, SituationRule } from '../../findings/finding.ts';
+import { type Condition, notApplicable, ok, requireAllMachines } from '../../findings/condition.ts';
+import { broken, type Finding, failing, type Situation, type SituationRule } from '../../findings/finding.ts';
 import { isRecent } from '../../findings/starting.ts';
 
 const id = 'load-balancer-trouble';
 /** The findings quote these risks. */
-const ENDPOINT_RISKS = explainsAll(['failover'], 'endpoint');
+const ENDPOINT_RISKS = broken('failover', undefined, 'endpoint');
 
 /** With BGP, several machines are meant to have the address. */
-function heldTwice({ holders, programs: [holder] }: OwnersEndpoint): readonly Problem[] {
+function heldTwice({ holders, programs: [holder] }: OwnersEndpoint): readonly Finding[] {
   return holders.length > 1 && !holder.isRouted
-    ? [{ text: `${holders.join(' and ')} hold the virtual IP at once`, machines: holders, subject: 'vip' }]
+    ? [failing('owners-balancer', `${holders.join(' and ')} hold the virtual IP at once`, holders, { subject: 'vip' })]
     : [];
 }
 
@@ -34,23 +27,36 @@ export const ownersBalancerRuns: Condition = {
   title: 'your load balancer runs',
   isReportedOnly: true,
   appliesTo: (spec) => !isOurs(spec, 'balancer') && !spec.endpoint.isDirect,
-  check: (spec, observed) => {
+  find: (spec, observed) => {
+    const found = ownersEndpoint(spec, observed);
+    if (found === undefined) return [];
+    const faults = found.machines.flatMap(({ name, faults }) =>
+      faults.flatMap(({ kind, text, program }) =>
+        kind ? failing('owners-balancer', text, [name], { subject: program }) : [],
+      ),
+    );
+    return [...faults, ...heldTwice(found), ...brokenOwnersBalancer(spec, observed)];
+  },
+  summarize: (spec, observed) => {
     const found = ownersEndpoint(spec, observed);
     if (found === undefined) return notApplicable('no machine has kube-vip or keepalived for the endpoint');
-    const faults = found.machines.flatMap(({ name, faults }) =>
-      faults.flatMap(({ kind, text, program }) => (kind ? { text, machines: [name], subject: program } : [])),
-    );
     const programs = found.programs.flatMap((one) => one?.program ?? []).join(' and ');
     const names = found.machines.flatMap(({ name, isUp }) => (isUp ? name : [])).join(', ');
-    const result = expectNoProblems([...faults, ...heldTwice(found)], `${programs} on ${names}`);
-    return requireAllMachines(controlPlanes(spec), observed, result);
+    return requireAllMachines(controlPlanes(spec), observed, ok(`${programs} on ${names}`));
   },
 };
 
-function brokenProgram(machine: string, { program, kind, text }: BalancerFault, found: readonly string[]): Finding {
+function brokenProgram(machine: string, { program, kind, text }: BalancerFault, found: readonly string[]): Situation {
   const unit = `${program}.service`;
-  const explains = [...explainsOn([machine], ['owners-balancer'], program), ...ENDPOINT_RISKS];
-  const about = { id, machine, title: text, found, explains } as const;
+  const about = {
+    id,
+    machine,
+    title: text,
+    found,
+    breaks: 'owners-balancer',
+    subject: program,
+    covers: ENDPOINT_RISKS,
+  } as const;
   if (kind === 'unit')
     return { ...about, log: { unit }, ...inspectWith(onMachine(machine, 'systemctl', 'status', unit), 'shows why') };
   const tail = onMachine(machine, 'sh', '-c', `tail -n 20 /var/log/pods/*/${program}/*.log`);
@@ -58,24 +64,24 @@ function brokenProgram(machine: string, { program, kind, text }: BalancerFault, 
   return { ...about, layer: 'static-pods', isContained: true, log: { pod: program }, ...next };
 }
 
-export const brokenOwnersBalancer: SituationRule = (spec, observed) => {
+const brokenOwnersBalancer: SituationRule = (spec, observed) => {
   const found = ownersEndpoint(spec, observed);
   if (found === undefined) return [];
   const risks = toleranceOf(spec, observed).risks.filter(({ stops, byDesign }) => stops === 'endpoint' && !byDesign);
   const effects = risks.map((risk) => describeRisk(risk));
-  const broken = found.machines.flatMap(({ name, faults }) => {
+  const programs = found.machines.flatMap(({ name, faults }) => {
     const isStarting = isRecent(observed, observed.machines[name]?.facts?.units['kubelet.service']?.activeSinceMs);
     const evidence = effects.length > 0 ? effects : [`${name} cannot take over the endpoint`];
     return faults.flatMap((fault) => (fault.kind && !isStarting ? brokenProgram(name, fault, evidence) : []));
   });
-  const others = [...heldTwice(found).map(({ text }) => text), ...(broken.length > 0 ? [] : effects)];
-  if (others.length === 0) return broken;
+  const others = [...heldTwice(found).map(({ title }) => title), ...(programs.length > 0 ? [] : effects)];
+  if (others.length === 0) return programs;
   const does =
     'shows who holds the virtual IP; every control plane needs your load balancer, with all API servers in its list';
-  const explains = [...explainsAll(['owners-balancer'], 'vip'), ...ENDPOINT_RISKS];
+  const covers = [...heldTwice(found), ...ENDPOINT_RISKS];
   return [
-    ...broken,
-    { id, title: 'the endpoint cannot fail over', found: others, explains, ...inspectWith('quorate status', does) },
+    ...programs,
+    { id, title: 'the endpoint cannot fail over', found: others, covers, ...inspectWith('quorate status', does) },
   ];
 };
 
@@ -88,7 +94,7 @@ export const floatingMachines: SituationRule = (spec, { machines }) => {
       id: 'address-changed',
       title: `cluster.yaml has the virtual IP as the address of ${name}`,
       found: [`${address} moves between machines`],
-      explains: [],
+      stage: 'alone',
       ...repairWith('quorate adopt --force', "writes the file again, with the machine's own address"),
     }));
 };

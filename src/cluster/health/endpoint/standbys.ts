@@ -6,8 +6,7 @@ import { nginx } from '../../../node/load-balancers/nginx.ts';
 import { loadBalancers } from '../../../spec/types.ts';
 import { type NextStep, onMachine, repairWith } from '../../advice/next-step.ts';
 import { ownBalancer } from '../../failover/topology.ts';
-import { explainsAll, explainsOn } from '../../findings/explains.ts';
-import type { SituationRule } from '../../findings/finding.ts';
+import { broken, type SituationRule } from '../../findings/finding.ts';
 import { damageTo, type MachineInput, onEachMachine, RESTORE_FILES, showJournal } from '../../findings/machine.ts';
 
 export const faultyStandbys: SituationRule = onEachMachine((input) => {
@@ -20,7 +19,8 @@ export const faultyStandbys: SituationRule = onEachMachine((input) => {
       id: 'load-balancer-trouble',
       title: text,
       found: [`${machine.name} cannot take the virtual IP`, ...damage],
-      explains: [...explainsOn([machine.name], ['failover', 'vip']), ...explainsAll(['failover'], 'endpoint')],
+      breaks: 'vip',
+      covers: broken('failover', undefined, 'endpoint'),
       ...(damage.length > 0 ? RESTORE_FILES : nextStep(input)),
     };
   });

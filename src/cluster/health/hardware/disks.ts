@@ -5,16 +5,7 @@ import { abbreviateNames } from '../../../core/text.ts';
 import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../../node/facts/disk-writes.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import type { NextStep } from '../../advice/next-step.ts';
-import {
-  type Condition,
-  failedWith,
-  notApplicable,
-  ok,
-  problemOn,
-  requireAllMachines,
-  unknown,
-} from '../../findings/condition.ts';
-import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../../findings/explains.ts';
+import { type Condition, notApplicable, ok, requireAllMachines, unknown } from '../../findings/condition.ts';
 import type { Situation, SituationRule } from '../../findings/finding.ts';
 import type { Observation } from '../../observed.ts';
 import { AWAIT_THAW, CHECK_SHARED_STORAGE, cutPower, takeOutOfService } from './advice.ts';
@@ -31,13 +22,9 @@ function disksOf({ machines }: Observation, name: string): readonly DiskWrites[]
 export const disksTakeWrites: Condition = {
   id: 'disk-writes',
   title: 'disks take writes',
-  check: (spec, observed) => {
+  find: (spec, observed) => stalledDisks(spec, observed),
+  summarize: (spec, observed) => {
     const names = spec.machines.map(({ name }) => name);
-    const problems = names.flatMap((name) => {
-      const disk = stalledDisk(disksOf(observed, name));
-      return disk === undefined ? [] : problemOn(name, `${name}: ${describeStall(disk)}`);
-    });
-    if (problems.length > 0) return failedWith(problems);
     const late = names.filter((name) => disksOf(observed, name).some(({ state }) => state === 'waiting'));
     if (late.length > 0) return unknown(`a write waits on ${abbreviateNames(late)}: the disk is busy or hangs`);
     const unprobed = names.filter((name) => disksOf(observed, name).length === 0);
@@ -47,7 +34,7 @@ export const disksTakeWrites: Condition = {
   },
 };
 
-export const stalledDisks: SituationRule = (spec, observed) => {
+const stalledDisks: SituationRule = (spec, observed) => {
   const stalled = spec.machines.flatMap((machine) => {
     const disk = stalledDisk(disksOf(observed, machine.name));
     return disk === undefined ? [] : { machine, disk };
@@ -62,7 +49,10 @@ export const stalledDisks: SituationRule = (spec, observed) => {
       machine: machine.name,
       title: describeStall(disk, `a disk of ${machine.name}`),
       found: [`it holds ${disk.path}`],
-      explains: explainsOn([machine.name], ['disk-writes', 'pod-starts', ...NEEDS_MACHINE]),
+      stage: 'root',
+      fails: 'disk-writes',
+      breaks: 'disk-writes',
+      detail: `${machine.name}: ${describeStall(disk)}`,
       ...adviceFor(machine, disk),
     }),
   );
@@ -89,7 +79,8 @@ export const slowDisks: SituationRule = (spec, observed) => {
             `that is the fastest of the last three writes to ${path}`,
             `the median of the other machines is ${formatDuration(usualMs)}`,
           ],
-          explains: explainsOn([machine.name], ['machines', 'pod-starts', ...NEEDS_MEMBER]),
+          stage: 'root',
+          breaks: 'disk-writes',
           ...takeOutOfService(spec, observed, machine, 'slow'),
         },
       ];

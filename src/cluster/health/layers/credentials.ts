@@ -30,7 +30,6 @@ export const lostCredentials: SituationRule = onEachMachine((input): MachineFind
       isEvidence: true,
       title: `certificates or keys are missing on ${machine.name}`,
       found: paths.map((path) => `${path} is missing or unreadable`),
-      explains: [],
       ...repairWithUp('issues the certificates, and copies shared keys from another machine'),
     },
   ];

@@ -1,15 +1,18 @@
-// A kubelet that runs, and whose node takes no pods.
+// Nodes that are not Ready, or that take no pods.
 
+import { findByName } from '../../../core/per-object.ts';
+import { ifPresent, isPresent } from '../../../core/reading.ts';
 import { containerd } from '../../../node/containerd/containerd.ts';
 import { kubelet } from '../../../node/kubelet/kubelet.ts';
 import { CONFLIST_PATH } from '../../../node/paths.ts';
 import { tryParseCertificate } from '../../../pki/inspect.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../../pki/names.ts';
 import { isOurs } from '../../../spec/owners.ts';
-import { isNode } from '../../../spec/types.ts';
+import { type ClusterSpec, isNode } from '../../../spec/types.ts';
+import { adviceFor } from '../../advice/advice.ts';
 import { inspectWith, type NextStep, onMachine } from '../../advice/next-step.ts';
-import { explainsOn, NEEDS_KUBELET } from '../../findings/explains.ts';
-import type { SituationRule } from '../../findings/finding.ts';
+import { apiUnavailable, type Condition, ok } from '../../findings/condition.ts';
+import { failing, type SituationRule } from '../../findings/finding.ts';
 import {
   damageTo,
   type MachineFinding,
@@ -19,8 +22,70 @@ import {
   showJournal,
 } from '../../findings/machine.ts';
 import { hasJustStarted, isRecent } from '../../findings/starting.ts';
-import { awaitsNetwork, lacksNetwork } from '../../nodes/without-network.ts';
+import { manuallyJoinedNodes } from '../../nodes/joined-by-hand.ts';
+import { awaitsNetwork, lacksNetwork, nodesWithoutNetwork } from '../../nodes/without-network.ts';
+import type { Observation } from '../../observed.ts';
+import type { ObservedNode } from '../../observed-kube.ts';
 import { oneLine } from '../../pods/pod-trouble.ts';
+
+export const nodesReady: Condition = {
+  id: 'nodes',
+  needsKubeOnly: true,
+  title: 'every node is Ready',
+  find: (spec, observed) => {
+    const { kube } = observed;
+    if (!isPresent(kube)) return apiUnavailable('nodes', kube);
+    const failures = spec.machines.filter(isNode).flatMap(({ name }) => {
+      const why = whyUnready(spec, observed, name, findByName(kube.nodes, name));
+      return why === undefined ? [] : failing('nodes', why, [name]);
+    });
+    return [...noPodNetwork(spec, observed), ...failures, ...unreadyNodes(spec, observed)];
+  },
+  summarize: (spec, observed) => {
+    const [nodes, wanted] = [ifPresent(observed.kube)?.nodes, spec.machines.filter(isNode)];
+    const cordoned = wanted.filter(({ name }) => findByName(nodes, name)?.schedulable === false);
+    const manualNodes = manuallyJoinedNodes(spec, observed).map(({ name }) =>
+      findByName(nodes, name)?.ready ? name : `${name} (not Ready)`,
+    );
+    const aside = [
+      ...(cordoned.length === 0 ? [] : [`; cordoned: ${cordoned.map(({ name }) => name).join(', ')}`]),
+      ...(manualNodes.length === 0 ? [] : [`; joined by hand: ${manualNodes.join(', ')}`]),
+    ].join('');
+    return ok(`${wanted.length} of ${wanted.length}${aside}`);
+  },
+};
+
+function whyUnready(
+  spec: ClusterSpec,
+  { machines }: Observation,
+  name: string,
+  node?: ObservedNode,
+): string | undefined {
+  if (!node) return `${name} is not registered`;
+  if (!node.ready) return awaitsNetwork(spec, node) ? undefined : `${name}: ${node.reason ?? 'not Ready'}`;
+  // After a quick reboot, the API still shows the node and its pods as they were before it.
+  const bootId = machines[name]?.facts?.bootId;
+  const isStale = bootId && node.bootId && bootId !== node.bootId;
+  return isStale ? `${name}: the kubelet has not reported since the machine started` : undefined;
+}
+
+/** Applies with `cni: none` until the owner installs a pod network. */
+const noPodNetwork: SituationRule = (spec, { kube }) => {
+  const nodes = nodesWithoutNetwork(spec, ifPresent(kube)?.nodes);
+  if (nodes[0] === undefined) return [];
+  const about = { title: 'nodes have no pod network', found: [`${nodes.join(', ')}: no CNI configuration`] };
+  const detail = `no pod network on ${nodes.join(', ')}: install ${adviceFor(spec).podNetwork(spec)}`;
+  return [
+    {
+      id: 'no-pod-network',
+      ...about,
+      fails: 'nodes',
+      on: nodes,
+      detail,
+      ...adviceFor(spec).noPodNetwork(spec, nodes[0]),
+    },
+  ];
+};
 
 /** What the kubelet needs to log in to the API, and quorate can issue. A sentence each. */
 export function missingCredentials({ spec, machine, facts }: MachineInput): readonly string[] {
@@ -35,7 +100,7 @@ export function missingCredentials({ spec, machine, facts }: MachineInput): read
 /** The kubelet's reasons in pkg/kubelet/runtime.go. */
 const RUNTIME_DOWN = /container runtime (is down|status check|not ready)|PLEG is not healthy/;
 
-export const unreadyNodes: SituationRule = onEachMachine((input): MachineFinding[] => {
+const unreadyNodes: SituationRule = onEachMachine((input): MachineFinding[] => {
   const { spec, observed, machine, facts, node } = input;
   const { name } = machine;
   const { activeSinceMs, crashes, isQueued } = facts.units['kubelet.service'] ?? {};
@@ -55,7 +120,7 @@ export const unreadyNodes: SituationRule = onEachMachine((input): MachineFinding
       layer: isRuntime ? 'runtime' : lacksNetwork(node) ? 'pod-network' : lacksApi ? 'static-pods' : 'kubelet',
       title: `${name} is NotReady`,
       found: [oneLine(node.reason ?? 'the kubelet gives no reason'), ...damage],
-      explains: explainsOn([name], NEEDS_KUBELET),
+      breaks: 'nodes',
       log: { unit },
       ...(damage.length > 0 ? RESTORE_FILES : (reloadCni(input) ?? showJournal(name, unit))),
     },
@@ -86,7 +151,7 @@ export const nodesUnderPressure: SituationRule = onEachMachine((input): MachineF
       layer: 'machine',
       title: `${name} has ${pressures.join(' and ')}`,
       found: ['its kubelet evicts pods, and refuses new ones', ...damageTo(input, kubelet)],
-      explains: explainsOn([name], ['pod-starts']),
+      breaks: 'pod-starts',
       ...inspectWith(`quorate kubectl describe node ${name}`, 'shows its pods, their requests and the evictions'),
     },
   ];

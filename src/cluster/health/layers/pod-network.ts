@@ -9,10 +9,11 @@ import { damagedBinaries } from '../../../node/facts/facts.ts';
 import { podNetwork } from '../../../node/network/pod-network.ts';
 import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
 import { isOurs } from '../../../spec/owners.ts';
+import { isNode } from '../../../spec/types.ts';
 import { inspectWith, repairWithUp } from '../../advice/next-step.ts';
+import { type Condition, ok, requireAllMachines } from '../../findings/condition.ts';
 import { isUnrunnable } from '../../findings/error-places.ts';
-import { explainsOn, NEEDS_POD_NETWORK } from '../../findings/explains.ts';
-import type { SituationRule } from '../../findings/finding.ts';
+import { failing, machinesOf, type SituationRule } from '../../findings/finding.ts';
 import {
   damageTo,
   describeAltered,
@@ -23,6 +24,8 @@ import {
   showJournal,
 } from '../../findings/machine.ts';
 import { isRecent } from '../../findings/starting.ts';
+import { nodesUnderPressure } from './kubelet.ts';
+import { unresponsiveRuntimes } from './services.ts';
 
 function hasOwnFlannel({ spec, machine }: MachineInput): boolean {
   return (
@@ -64,13 +67,19 @@ export function addressLeak(input: MachineInput): string | undefined {
   return `all addresses of ${subnet} are reserved in ${IPAM_DIR}, ${unused} of them without a pod`;
 }
 
-export const lostFlannelState: SituationRule = onEachMachine((input): MachineFinding[] => {
+const lostFlannelState: SituationRule = onEachMachine((input): MachineFinding[] => {
   const [{ name }, loss] = [input.machine, flannelLoss(input)];
   if (loss === undefined) return [];
   const repair = repairWithUp(`restarts flannel on ${name}, and replaces pods with an address outside its subnet`);
-  const explains = explainsOn([name], ['pod-starts', ...NEEDS_POD_NETWORK]);
   return [
-    { layer: 'pod-network', title: `the pod network of ${name} is not set up`, found: [loss], explains, ...repair },
+    {
+      layer: 'pod-network',
+      title: `the pod network of ${name} is not set up`,
+      found: [loss],
+      fails: 'pod-starts',
+      breaks: 'pod-network',
+      ...repair,
+    },
   ];
 });
 
@@ -84,7 +93,7 @@ function lostPrograms(input: MachineInput): readonly string[] {
 }
 
 /** The fault is in the plugin's DaemonSet: after a reboot or a repair, the next token would expire too. */
-function refusedToken({ spec, machine }: MachineInput, found: readonly string[]): Omit<MachineFinding, 'explains'> {
+function refusedToken({ spec, machine }: MachineInput, found: readonly string[]): MachineFinding {
   const lifetime = spec.security?.longLivedTokens === false ? ', as it does after an hour in this cluster' : '';
   return {
     layer: 'pod-network',
@@ -102,7 +111,7 @@ function refusedToken({ spec, machine }: MachineInput, found: readonly string[])
   };
 }
 
-export const failedSandboxes: SituationRule = onEachMachine((input): MachineFinding[] => {
+const failedSandboxes: SituationRule = onEachMachine((input): MachineFinding[] => {
   const {
     observed,
     machine: { name },
@@ -110,8 +119,12 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
     node,
   } = input;
   const failure = observed.inspection?.sandboxes?.find((one) => one.node === name && node?.ready);
-  const explains = explainsOn([name], ['pod-starts', 'addons', 'monitoring']);
-  const about = { title: `${name} cannot start pods`, isLocal: true, explains } as const;
+  const about = {
+    title: `${name} cannot start pods`,
+    isLocal: true,
+    fails: 'pod-starts',
+    breaks: 'pod-starts',
+  } as const;
   const lacks = failure?.attempts === undefined ? 'container' : `sandbox in ${failure.attempts} attempts`;
   const found = failure ? [`${failure.pod} got no ${lacks}: ${failure.error}`] : [];
   const leak = addressLeak(input);
@@ -143,3 +156,17 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
     },
   ];
 });
+
+/** Its findings have no `detail`: only `diagnose` masks the cluster's Secrets in the runtime's error. */
+export const podsStart: Condition = {
+  id: 'pod-starts',
+  title: 'no node fails to start pods',
+  isReportedOnly: true,
+  inspects: 'sandboxes',
+  find: (spec, observed) => [
+    ...nodesUnderPressure(spec, observed).map((one) => failing('pod-starts', one.title, machinesOf(one))),
+    ...[unresponsiveRuntimes, lostFlannelState, failedSandboxes].flatMap((rule) => rule(spec, observed)),
+  ],
+  summarize: (spec, observed) =>
+    requireAllMachines(spec.machines.filter(isNode), observed, ok('no repeated sandbox failures')),
+};

@@ -1,15 +1,15 @@
 // systemd services that do not run: the runtime, the kubelet, and every other service in the catalogue.
 
-import { componentsOn, expectedUnitsOn } from '../../../node/catalogue.ts';
+import { componentsOn, expectedUnitsOn, inactiveUnitsOn } from '../../../node/catalogue.ts';
 import { containerd } from '../../../node/containerd/containerd.ts';
-import { isUnitUnread } from '../../../node/facts/facts.ts';
+import { isUnitUnread, type UnitState } from '../../../node/facts/facts.ts';
 import { kubelet } from '../../../node/kubelet/kubelet.ts';
 import { NODE_BALANCER_UNIT } from '../../../node/load-balancers/node-balancer.ts';
 import { WRITTEN_DIR } from '../../../node/paths.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
 import { onMachine, repairWith } from '../../advice/next-step.ts';
-import type { ConditionId } from '../../findings/condition.ts';
-import { explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../../findings/explains.ts';
-import type { SituationRule } from '../../findings/finding.ts';
+import { type Condition, ok, unknownIfUnchecked } from '../../findings/condition.ts';
+import { broken, type Finding, failing, type SituationRule } from '../../findings/finding.ts';
 import {
   damageTo,
   type MachineFinding,
@@ -18,17 +18,69 @@ import {
   RESTORE_FILES,
   showJournal,
 } from '../../findings/machine.ts';
+import type { ConditionId } from '../../findings/needs.ts';
 import { isRecent } from '../../findings/starting.ts';
+import type { Observation } from '../../observed.ts';
 import { diagnosisFor } from '../diagnosis.ts';
 import { missingCredentials } from './kubelet.ts';
 
-/** What fails with the service of a load balancer. */
-const BALANCER_CONDITIONS: Readonly<Record<string, readonly ConditionId[]>> = {
-  'haproxy.service': ['backends', 'vip'],
-  'nginx.service': ['vip'],
-  'keepalived.service': ['vip'],
-  [NODE_BALANCER_UNIT]: ['node-balancers'],
+/** What the service of a load balancer is for. */
+const PURPOSES: Readonly<Record<string, ConditionId>> = {
+  'haproxy.service': 'vip',
+  'nginx.service': 'vip',
+  'keepalived.service': 'vip',
+  [NODE_BALANCER_UNIT]: 'node-balancers',
 };
+
+export const unitsRun: Condition = {
+  id: 'services',
+  title: 'every service runs',
+  find: (spec, observed) => [...inactiveUnits(spec, observed).map(unitFailure), ...brokenServices(spec, observed)],
+  summarize: (spec, { machines }) => {
+    const unchecked = spec.machines.flatMap(({ name }) => {
+      const facts = machines[name]?.facts;
+      return facts === undefined || Object.values(facts.units).some(isUnitUnread) ? name : [];
+    });
+    return unknownIfUnchecked(unchecked, ok('on every machine'));
+  },
+};
+
+interface InactiveUnit {
+  readonly machine: string;
+  readonly unit: string;
+  readonly seen?: UnitState;
+}
+
+/** Units that should run on a reachable machine, and are stopped, disabled or keep exiting. */
+export function inactiveUnits(spec: ClusterSpec, { machines }: Observation): readonly InactiveUnit[] {
+  return spec.machines.flatMap((machine) => {
+    const facts = machines[machine.name]?.facts;
+    if (facts === undefined) return [];
+    const owners = diagnosisFor(spec).ownersUnits(facts);
+    const wanted = [...owners, ...componentsOn(spec, machine).flatMap(({ units = [] }) => units)];
+    const units = new Set([
+      ...owners.filter((unit) => !(facts.units[unit]?.active && facts.units[unit].enabled)),
+      ...inactiveUnitsOn(spec, machine, facts),
+      ...wanted.filter((unit) => facts.units[unit]?.crashes !== undefined),
+    ]);
+    return [...units]
+      .map((unit) => ({ machine: machine.name, unit, seen: facts.units[unit] }))
+      .filter(({ seen }) => !isUnitUnread(seen));
+  });
+}
+
+export function unitFailure(inactive: InactiveUnit): Finding {
+  return failing('services', describeUnit(inactive), [inactive.machine], { subject: inactive.unit });
+}
+
+/** `kubelet is failed on w1` */
+function describeUnit({ machine, unit, seen }: InactiveUnit): string {
+  const name = unit.replace(/\.service$/, '');
+  if (seen?.crashes !== undefined) return `${name} keeps exiting on ${machine}`;
+  return seen?.active
+    ? `${name} would not start at the next boot of ${machine}`
+    : `${name} is ${seen?.state ?? 'not installed'} on ${machine}`;
+}
 
 /** In starting order. */
 function wantedServices({ spec, machine, facts }: MachineInput): readonly string[] {
@@ -36,7 +88,7 @@ function wantedServices({ spec, machine, facts }: MachineInput): readonly string
   return [...diagnosisFor(spec).ownersUnits(facts), ...own].filter((unit) => unit.endsWith('.service'));
 }
 
-export const brokenServices: SituationRule = onEachMachine((input) =>
+const brokenServices: SituationRule = onEachMachine((input) =>
   wantedServices(input).flatMap((unit, index, all): MachineFinding[] => {
     const seen = input.facts.units[unit];
     const isUp = (seen?.active || seen?.state === 'reloading') && seen.crashes === undefined;
@@ -46,13 +98,16 @@ export const brokenServices: SituationRule = onEachMachine((input) =>
     // The kubelet does not need a service that starts after it.
     const isContained = kubeletAt >= 0 && index > kubeletAt;
     const machines = [input.machine.name];
-    const dependents = BALANCER_CONDITIONS[unit] ?? (isContained ? [] : NEEDS_MEMBER);
-    const explains = [...explainsOn(machines, ['services'], unit), ...explainsOn(machines, dependents)];
-    return [{ layer, isContained, explains, ...describeService(input, unit) }];
+    const covers = [
+      ...broken('services', machines, unit),
+      ...(unit === 'haproxy.service' ? broken('backends', machines) : []),
+    ];
+    const breaks = PURPOSES[unit] ?? (isContained ? undefined : 'etcd-members');
+    return [{ stage: 'below-etcd', layer, isContained, breaks, covers, ...describeService(input, unit) }];
   }),
 );
 
-function describeService(input: MachineInput, unit: string): Omit<MachineFinding, 'explains'> {
+function describeService(input: MachineInput, unit: string): MachineFinding {
   const { spec, machine, facts } = input;
   const { state = 'inactive', crashes } = facts.units[unit] ?? {};
   const name = unit.replace(/\.service$/, '');
@@ -105,7 +160,7 @@ export const unresponsiveRuntimes: SituationRule = onEachMachine((input): Machin
     !wantedServices(input).includes(unit)
   )
     return [];
-  const explains = explainsOn([name], ['pod-starts', ...NEEDS_KUBELET]);
+  const effect = { stage: 'below-etcd', fails: 'pod-starts', breaks: 'nodes' } as const;
   if (facts.runtimeFault === 'timeout') {
     const restart = repairWith(
       onMachine(name, 'systemctl', 'restart', unit),
@@ -116,7 +171,7 @@ export const unresponsiveRuntimes: SituationRule = onEachMachine((input): Machin
         layer: 'runtime',
         title: `containerd hangs on ${name}`,
         found: ['a request for its images timed out'],
-        explains,
+        ...effect,
         ...restart,
       },
     ];
@@ -127,7 +182,7 @@ export const unresponsiveRuntimes: SituationRule = onEachMachine((input): Machin
       layer: 'runtime',
       title: `containerd runs on ${name}, but does not work`,
       found: ['a request for its images failed', ...damage],
-      explains,
+      ...effect,
       log: { unit },
       ...(damage.length > 0 ? RESTORE_FILES : showJournal(name, unit)),
     },

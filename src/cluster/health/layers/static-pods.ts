@@ -6,10 +6,11 @@ import { pathsOf } from '../../../node/catalogue.ts';
 import { staticPods } from '../../../node/control-plane/static-pods.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
 import { isOurs } from '../../../spec/owners.ts';
+import { controlPlanes } from '../../../spec/types.ts';
 import { inspectWith, type NextStep, onMachine } from '../../advice/next-step.ts';
 import { restartComponent } from '../../advice/restart.ts';
-import { type Explanation, explainsOn, NEEDS_API_SERVER, NEEDS_MEMBER } from '../../findings/explains.ts';
-import type { SituationRule } from '../../findings/finding.ts';
+import { type Condition, ok, requireAllMachines } from '../../findings/condition.ts';
+import { broken, type SituationRule } from '../../findings/finding.ts';
 import {
   alteredFiles,
   describeAltered,
@@ -18,6 +19,7 @@ import {
   onEachMachine,
   RESTORE_FILES,
 } from '../../findings/machine.ts';
+import type { ConditionId } from '../../findings/needs.ts';
 import { hasJustStarted, isRecent } from '../../findings/starting.ts';
 import { clusterView } from '../../view/view.ts';
 import { missingPki } from './credentials.ts';
@@ -36,18 +38,31 @@ export function moveCopies(machine: string, pod: StaticPod): NextStep {
 const manifestOf = ({ layout }: MachineFacts, pod: StaticPod): string =>
   layout.components[pod]?.manifest ?? `${layout.manifestsDir}/${pod}.yaml`;
 
-export const overriddenManifests: SituationRule = onEachMachine((input) =>
+export const manifestsInEffect: Condition = {
+  id: 'manifests',
+  title: 'static pods run as their manifests say',
+  isReportedOnly: true,
+  find: (spec, observed) =>
+    overriddenManifests(spec, observed).map((one) => ({ ...one, detail: `${one.title}: ${one.found.join('; ')}` })),
+  summarize: (spec, observed) => requireAllMachines(controlPlanes(spec), observed, ok('on every control plane')),
+};
+
+const overriddenManifests: SituationRule = onEachMachine((input) =>
   STATIC_PODS.flatMap((pod): MachineFinding[] => {
     const { spec, observed, machine, facts } = input;
     const { copies = [], differingFlags = [] } = facts.layout.components[pod] ?? {};
     const manifest = manifestOf(facts, pod);
     const differs =
       differingFlags.length === 0 ? [] : [`the process differs from ${manifest} in ${differingFlags.join(', ')}`];
-    const explains = [
-      ...explainsOn([machine.name], ['manifests']),
-      ...(isRunning(facts, pod) ? [] : explainsPod(machine.name, pod)),
-    ];
-    const about = { layer: 'static-pods', isContained: isRunning(facts, pod), explains } as const;
+    const { breaks, subject } = effectOfPod(pod);
+    const covers = isRunning(facts, pod) ? [] : broken(breaks, [machine.name], subject);
+    const about = {
+      stage: 'below-etcd',
+      layer: 'static-pods',
+      isContained: isRunning(facts, pod),
+      fails: 'manifests',
+      covers,
+    } as const;
     // In an adopted cluster, a copy that does no harm yet is a note.
     if (copies.length > 0 && (isOurs(spec, 'control-plane') || differs.length > 0 || !isRunning(facts, pod))) {
       const found = copies.map((path) => `the kubelet also reads ${path}, and runs only one of the files`);
@@ -72,10 +87,10 @@ export const overriddenManifests: SituationRule = onEachMachine((input) =>
   }),
 );
 
-export function explainsPod(machine: string, pod: StaticPod): readonly Explanation[] {
-  if (pod === 'etcd') return explainsOn([machine], NEEDS_MEMBER);
-  if (pod === 'kube-apiserver') return explainsOn([machine], NEEDS_API_SERVER);
-  return explainsOn([machine], ['control-plane-pods', 'leases'], pod);
+/** What fails without the pod. */
+export function effectOfPod(pod: StaticPod): { readonly breaks: ConditionId; readonly subject?: string } {
+  if (pod === 'etcd') return { breaks: 'etcd-members' };
+  return pod === 'kube-apiserver' ? { breaks: 'api-servers' } : { breaks: 'control-plane-pods', subject: pod };
 }
 
 function isBeingReplaced({ observed, facts }: MachineInput): boolean {
@@ -89,7 +104,7 @@ function isRunning({ running, startedMs }: MachineFacts, pod: StaticPod): boolea
   return running.includes(pod) || startedMs?.[pod] !== undefined;
 }
 
-const brokenPods = (pods: readonly StaticPod[]): SituationRule =>
+export const brokenPods = (pods: readonly StaticPod[]): SituationRule =>
   onEachMachine((input) =>
     pods.flatMap((pod): MachineFinding[] => {
       const {
@@ -120,16 +135,14 @@ const brokenPods = (pods: readonly StaticPod[]): SituationRule =>
           isContained: pod !== 'etcd' && pod !== 'kube-apiserver',
           title: `${pod} is down on ${name}`,
           found: [symptom, ...damage],
-          explains: explainsPod(name, pod),
+          ...effectOfPod(pod),
+          ...(pod === 'etcd' && { stage: 'below-etcd' }),
           ...(hasManifest && { log: { pod } }),
           ...(damage.length > 0 ? RESTORE_FILES : show),
         },
       ];
     }),
   );
-
-export const brokenEtcdPods: SituationRule = brokenPods(['etcd']);
-export const brokenStaticPods: SituationRule = brokenPods(STATIC_PODS.filter((pod) => pod !== 'etcd'));
 
 function symptomOf({ spec, observed, machine: { name }, facts }: MachineInput, pod: StaticPod): string | undefined {
   if (pod === 'etcd') {

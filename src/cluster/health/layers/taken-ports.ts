@@ -5,12 +5,11 @@ import type { PortHolder } from '../../../node/facts/facts.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { inspectWith, type NextStep, onMachine, repairWith } from '../../advice/next-step.ts';
 import { restartComponent } from '../../advice/restart.ts';
-import { explainsOn, NEEDS_MEMBER } from '../../findings/explains.ts';
-import type { SituationRule } from '../../findings/finding.ts';
+import { broken, type SituationRule } from '../../findings/finding.ts';
 import { type MachineFinding, type MachineInput, onEachMachine } from '../../findings/machine.ts';
 import { describeHolder } from '../../machines/port-holders.ts';
 import { clusterView } from '../../view/view.ts';
-import { explainsPod } from './static-pods.ts';
+import { effectOfPod } from './static-pods.ts';
 
 /** A program that somebody started by hand, or in a container, belongs to one of these. */
 const STARTS_OTHERS = /^(ssh|cron|user@|quorate|kubelet|containerd|crio|docker)/;
@@ -26,16 +25,17 @@ export const takenPorts: SituationRule = onEachMachine((input) =>
     .map((holder): MachineFinding => {
       const { name } = input.machine;
       const { component, port } = holder;
-      const explains =
+      const effect =
         component === 'kubelet'
-          ? [...explainsOn([name], ['services'], 'kubelet.service'), ...explainsOn([name], NEEDS_MEMBER)]
-          : explainsPod(name, component);
+          ? ({ breaks: 'etcd-members', covers: broken('services', [name], 'kubelet.service') } as const)
+          : effectOfPod(component);
       return {
         layer: component === 'kubelet' ? 'kubelet' : 'static-pods',
         isContained: component === 'kube-scheduler' || component === 'kube-controller-manager',
         title: `${describeHolder(holder)} on ${name}`,
         found: [`the cluster's ${component} needs port ${port}, and cannot start`],
-        explains,
+        stage: 'below-etcd',
+        ...effect,
         place: 'host',
         ...freePort(input, holder),
       };

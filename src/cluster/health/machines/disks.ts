@@ -1,7 +1,12 @@
 // Whether every file system that the cluster writes to has free space.
+
 import { ifPresent } from '../../../core/reading.ts';
+import { shellQuote } from '../../../core/text.ts';
 import type { Disk, MachineFacts } from '../../../node/facts/facts.ts';
-import { type Condition, expectNoProblems, problemOn, requireAllMachines } from '../../findings/condition.ts';
+import { MIN_FREE } from '../../../node/thresholds.ts';
+import { repairWith } from '../../advice/next-step.ts';
+import { type Condition, ok, requireAllMachines } from '../../findings/condition.ts';
+import { failing, type SituationRule } from '../../findings/finding.ts';
 import { WORKING_DIRECTORIES } from '../../machines/kernel-facts.ts';
 import type { Observation } from '../../observed.ts';
 
@@ -34,7 +39,7 @@ export function fullFileSystems({ disks }: MachineFacts): readonly FullFileSyste
     if (disk.isReadOnly) return [{ ...about, cause: 'read-only', what: `has a read-only file system below ${path}` }];
     if (freeBytes < minFreeBytes(disk))
       return [{ ...about, cause: 'space', what: `has ${Math.floor(freeBytes / MIB)} MiB left below ${path}` }];
-    if (inodes !== undefined && inodes.free < Math.min(LEAST_INODES, inodes.total / 20))
+    if (inodes !== undefined && inodes.free < Math.min(LEAST_INODES, inodes.total * MIN_FREE.inodes))
       return [{ ...about, cause: 'inodes', what: `has ${inodes.free} inodes left below ${path}` }];
     return [];
   });
@@ -54,7 +59,7 @@ interface FullDisk {
 }
 
 /** One entry per machine with full file systems. Cause and directory come from its first full file system. */
-export function fullDisks({ machines, kube }: Observation): readonly FullDisk[] {
+function fullDisks({ machines, kube }: Observation): readonly FullDisk[] {
   const full = Object.values(machines).flatMap(({ name, facts }): FullDisk[] => {
     const all = facts ? fullFileSystems(facts) : [];
     const [first] = all;
@@ -82,24 +87,62 @@ function largerRun({ disks, memoryBytes }: MachineFacts): string {
   return inodes && inodes.free < LEAST_INODES ? `${size},nr_inodes=${inodes.total + 10 * LEAST_INODES}` : size;
 }
 
+const measured = ({ machines }: Observation) =>
+  Object.values(machines).flatMap(({ name, facts }) => (facts ? [{ name, ...facts }] : []));
+
 export const diskSpaceAvailable: Condition = {
   id: 'disks',
   title: 'disks have free space',
-  check: (spec, observed) => {
-    const seen = Object.values(observed.machines).flatMap(({ name, facts }) => (facts ? [{ name, ...facts }] : []));
-    const problems = [
-      ...fullDisks(observed).flatMap(({ machine, found }) =>
-        found.map((text) => ({ ...problemOn(machine, text), subject: 'full' })),
-      ),
-      ...seen
-        .filter(({ disks }) => disks.length === 0)
-        .map(({ name }) => problemOn(name, `df does not work on ${name}`)),
-      ...seen.flatMap(({ name, unmeasured = [] }) =>
-        unmeasured.map((why) => problemOn(name, `df fails on ${name} for ${why}`)),
-      ),
-    ];
-    const least = Math.min(...seen.flatMap(({ disks }) => disks.filter(holdsData).map(({ freeBytes }) => freeBytes)));
+  find: (spec, observed) => [
+    ...machinesWithFullDisks(spec, observed),
+    ...measured(observed).flatMap(({ name, disks, unmeasured = [] }) => [
+      ...(disks.length === 0 ? [failing('disks', `df does not work on ${name}`, [name])] : []),
+      ...unmeasured.map((why) => failing('disks', `df fails on ${name} for ${why}`, [name])),
+    ]),
+  ],
+  summarize: (spec, observed) => {
+    const free = measured(observed).flatMap(({ disks }) => disks.filter(holdsData).map(({ freeBytes }) => freeBytes));
+    const least = Math.min(...free);
     const room = least < GIB ? `${Math.floor(least / MIB)} MiB` : `${Math.floor(least / GIB)} GiB`;
-    return requireAllMachines(spec.machines, observed, expectNoProblems(problems, `at least ${room} free`));
+    return requireAllMachines(spec.machines, observed, ok(`at least ${room} free`));
   },
 };
+
+const machinesWithFullDisks: SituationRule = (_spec, observed) =>
+  fullDisks(observed).map(({ machine, cause, found, directory, threshold, remount }) => {
+    const about = {
+      id: 'disk-nearly-full',
+      stage: 'root',
+      found,
+      machine,
+      fails: 'disks',
+      subject: 'full',
+      detail: found.join('; '),
+    } as const;
+    const exec = `quorate machine exec ${machine} --`;
+    if (cause === 'read-only') {
+      const does = "shows the disk's errors; the runbook has the next steps";
+      return {
+        ...about,
+        title: `a disk of ${machine} is read-only`,
+        kind: 'inspect',
+        does,
+        command: `${exec} journalctl -k -p warning`,
+      };
+    }
+    const unit =
+      cause === 'inodes' ? `--inodes --threshold=${threshold}` : `-ah --threshold=${Math.ceil(threshold / 1024 ** 2)}M`;
+    const du = `${exec} du -x ${unit} ${shellQuote(directory)}`;
+    if (remount !== undefined) {
+      const does = `enlarges it until the next boot. It is in memory, so find what fills it: ${du}`;
+      const step = repairWith(`${exec} mount -o remount,${remount} ${directory}`, does);
+      return { ...about, title: `${directory} is full on ${machine}`, ...step };
+    }
+    return {
+      ...about,
+      title: cause === 'inodes' ? `a disk of ${machine} has no inodes left` : `the disk of ${machine} is full`,
+      kind: 'inspect',
+      does: 'shows what uses the space; the runbook lists what is safe to delete',
+      command: du,
+    };
+  });

@@ -10,12 +10,12 @@ import { isOurs } from '../../../spec/owners.ts';
 import { shutdownSeconds } from '../../../spec/settings/kubelet-values.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { onMachines } from '../../advice/next-step.ts';
-import type { Note } from '../../findings/notes.ts';
+import type { Finding } from '../../findings/finding.ts';
 import type { Observation } from '../../observed.ts';
 
-const ABOUT = { id: 'graceful-shutdown', more: 'docs/guides/shutdown.md' } as const;
+const ABOUT = { id: 'graceful-shutdown', severity: 'note', more: 'docs/guides/shutdown.md' } as const;
 
-export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation): readonly Note[] {
+export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation): readonly Finding[] {
   if (!isOurs(spec, 'kubelet')) return [];
   const delayOf = (name: string): number | undefined => machines[name]?.boot?.inhibitSeconds;
   const names = spec.machines
@@ -27,14 +27,14 @@ export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation
     .map(({ name }) => name);
   const unlocked = names.filter((name) => delayOf(name) === 0);
   const limited = names.filter((name) => delayOf(name) !== 0 && !isAsWritten(machines[name]?.facts, delayOf(name)));
-  const notes: Note[] = [];
+  const notes: Finding[] = [];
   if (unlocked.length > 0) {
-    const text = `${abbreviateNames(unlocked)}: the kubelet has no inhibitor lock, so a shutdown gives pods no time to stop`;
-    notes.push({ ...ABOUT, text, fix: onMachines(unlocked, 'systemctl', 'restart', 'kubelet') });
+    const title = `${abbreviateNames(unlocked)}: the kubelet has no inhibitor lock, so a shutdown gives pods no time to stop`;
+    notes.push({ ...ABOUT, title, command: onMachines(unlocked, 'systemctl', 'restart', 'kubelet') });
   }
   if (limited.length > 0) {
-    const text = `${abbreviateNames(limited)}: logind's InhibitDelayMaxSec is shorter than the time that pods should get to stop`;
-    notes.push({ ...ABOUT, text, fix: 'quorate plan', fixKind: 'inspect' });
+    const title = `${abbreviateNames(limited)}: logind's InhibitDelayMaxSec is shorter than the time that pods should get to stop`;
+    notes.push({ ...ABOUT, title, command: 'quorate plan', kind: 'inspect' });
   }
   return notes;
 }

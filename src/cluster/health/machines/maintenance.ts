@@ -12,14 +12,14 @@ import { devicesOf } from '../../../spec/settings/fencing.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { confirmFenceCommand, fencedBootOf, isFenced } from '../../fencing/fence.ts';
 import type { Cover } from '../../fencing/fence-watcher.ts';
-import type { Note } from '../../findings/notes.ts';
+import type { Finding } from '../../findings/finding.ts';
 import type { Observation, ObservedMachine } from '../../observed.ts';
 import type { ObservedNode } from '../../observed-kube.ts';
 
 const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
 const FENCE_PAGE = 'docs/guides/fence.md';
 
-export function maintenanceNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
+export function maintenanceNotes(spec: ClusterSpec, observed: Observation): readonly Finding[] {
   const watcher = ifPresent(observed.kube)?.fenceWatcher;
   const cover = watcher?.state === 'alive' ? watcher : undefined;
   const ofNodes = spec.machines.flatMap(({ name, ssh }) => {
@@ -33,57 +33,76 @@ export function maintenanceNotes(spec: ClusterSpec, observed: Observation): read
   return [...ofNodes, ...(cover ? failedChecks(cover) : []), ...requiredReboots(spec, observed)];
 }
 
-function failedChecks({ nodes, problems }: Cover): readonly Note[] {
+function failedChecks({ nodes, problems }: Cover): readonly Finding[] {
   return problems.map(({ node, message }) => ({
     id: 'fence-check-failed',
-    text: `the fence watcher ${nodes.includes(node) ? 'has one device left for' : 'does not cover'} ${node}: ${message}`,
-    fix: 'quorate doctor',
-    fixKind: 'inspect',
+    severity: 'note',
+    title: `the fence watcher ${nodes.includes(node) ? 'has one device left for' : 'does not cover'} ${node}: ${message}`,
+    command: 'quorate doctor',
+    kind: 'inspect',
     more: FENCE_PAGE,
   }));
 }
 
 /** Machines with the same reason share one note. */
-function requiredReboots(spec: ClusterSpec, { machines }: Observation): readonly Note[] {
+function requiredReboots(spec: ClusterSpec, { machines }: Observation): readonly Finding[] {
   const reasonOf = (name: string) => machines[name]?.boot?.rebootRequired;
   const names = spec.machines.map(({ name }) => name);
   return [...new Set(names.flatMap((name) => reasonOf(name) ?? []))].map((reason) => ({
     id: 'reboot-required',
-    text: `${abbreviateNames(names.filter((name) => reasonOf(name) === reason))}: ${reason}`,
-    fix: 'quorate machine reboot --if-required',
+    severity: 'note',
+    title: `${abbreviateNames(names.filter((name) => reasonOf(name) === reason))}: ${reason}`,
+    command: 'quorate machine reboot --if-required',
     more: REBOOT_PAGE,
   }));
 }
 
-function unfinishedReboot({ name, labels }: ObservedNode): readonly Note[] {
+function unfinishedReboot({ name, labels }: ObservedNode): readonly Finding[] {
   if (labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_REBOOT) return [];
-  const text = `${name} is out of service: its reboot is in progress, or was interrupted`;
-  return [{ id: 'reboot-unfinished', machine: name, text, fix: `quorate machine reboot ${name}`, more: REBOOT_PAGE }];
+  const title = `${name} is out of service: its reboot is in progress, or was interrupted`;
+  return [
+    {
+      id: 'reboot-unfinished',
+      severity: 'risk',
+      machine: name,
+      title,
+      command: `quorate machine reboot ${name}`,
+      more: REBOOT_PAGE,
+    },
+  ];
 }
 
 /** kubectl uncordon leaves the label. */
-function withdrawnRoutes({ name, labels, schedulable }: ObservedNode): readonly Note[] {
+function withdrawnRoutes({ name, labels, schedulable }: ObservedNode): readonly Finding[] {
   if (!schedulable || labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_DRAIN) return [];
-  const text = `${name} takes pods, but has announced no address since its drain`;
-  return [{ id: 'bgp-withdrawn', text, fix: `quorate node uncordon ${name}`, more: 'docs/guides/bgp.md' }];
+  const title = `${name} takes pods, but has announced no address since its drain`;
+  return [
+    {
+      id: 'bgp-withdrawn',
+      severity: 'risk',
+      title,
+      command: `quorate node uncordon ${name}`,
+      more: 'docs/guides/bgp.md',
+    },
+  ];
 }
 
-function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needsPerson: boolean): readonly Note[] {
+function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needsPerson: boolean): readonly Finding[] {
   const { name } = node;
   if (isFenced(node)) {
-    const about = { id: 'node-fenced', more: FENCE_PAGE } as const;
-    if (facts === undefined) return [{ ...about, text: `${name} is fenced, and takes no pods` }];
+    const about = { id: 'node-fenced', severity: 'risk', more: FENCE_PAGE } as const;
+    if (facts === undefined) return [{ ...about, title: `${name} is fenced, and takes no pods` }];
     if (facts.bootId !== fencedBootOf(node))
-      return [{ ...about, text: `${name} runs again, but is still fenced`, fix: `quorate node unfence ${name}` }];
-    const text = `${name} is fenced, but was never off: its former pods may have run twice`;
-    return [{ ...about, text, fix: `quorate machine reboot ${name}` }];
+      return [{ ...about, title: `${name} runs again, but is still fenced`, command: `quorate node unfence ${name}` }];
+    const title = `${name} is fenced, but was never off: its former pods may have run twice`;
+    return [{ ...about, title, command: `quorate machine reboot ${name}` }];
   }
   const isDead = facts === undefined && (state !== 'unreachable' || !node.ready);
   const isReserved = node.taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
   if (!isDead || isReserved) return [];
-  const text = `${name} is down: its pods wait for their eviction, and those of StatefulSets or with attached volumes until it returns or is fenced`;
-  const down = { id: 'node-down', machine: name, more: FENCE_PAGE } as const;
-  if (!needsPerson) return [{ ...down, text, fix: `quorate node fence ${name}` }];
+  const title = `${name} is down: its pods wait for their eviction, and those of StatefulSets or with attached volumes until it returns or is fenced`;
+  const down = { id: 'node-down', severity: 'risk', machine: name, more: FENCE_PAGE } as const;
+  if (!needsPerson) return [{ ...down, title, command: `quorate node fence ${name}` }];
   const advice = 'quorate cannot switch it off, so first make sure that it is off';
-  return [{ ...down, text: `${text}; ${advice}`, fix: confirmFenceCommand(name) }];
+  return [{ ...down, title: `${title}; ${advice}`, command: confirmFenceCommand(name) }];
 }

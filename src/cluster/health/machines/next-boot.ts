@@ -1,16 +1,19 @@
 // Finds configuration that works now but will break at the machine's next reboot.
 
 import { join, relative } from 'node:path/posix';
-import { shellJoin, shellQuote } from '../../../core/text.ts';
+import { groupBy } from '../../../core/group-by.ts';
+import { abbreviateNames, shellJoin, shellQuote } from '../../../core/text.ts';
 import { componentsOn, pathsOf } from '../../../node/catalogue.ts';
 import { damagedBinaries, type MachineFacts } from '../../../node/facts/facts.ts';
 import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../../node/host/kernel-settings.ts';
 import { appliesIn, type OfPart } from '../../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../../spec/types.ts';
-import type { NextStep } from '../../advice/next-step.ts';
+import { type NextStep, onMachines } from '../../advice/next-step.ts';
+import type { Finding } from '../../findings/finding.ts';
 import { alteredFiles } from '../../findings/machine.ts';
 import { WORKING_DIRECTORIES } from '../../machines/kernel-facts.ts';
 import type { ConfigLine, FstabEntry, Mount, NextBoot } from '../../machines/next-boot.ts';
+import type { Observation } from '../../observed.ts';
 
 export interface BootRisk {
   readonly what: string;
@@ -26,12 +29,12 @@ export interface BootRiskInput {
   readonly boot: NextBoot;
 }
 
-type Check = (machine: BootRiskInput) => readonly BootRisk[];
+type BootCheck = (machine: BootRiskInput) => readonly BootRisk[];
 
 const commentOut = ({ file, number }: ConfigLine) => ['sed', '-i', '--follow-symlinks', `${number}s/^/#/`, file];
 
 /** Components read their files only at startup, so a change takes effect at the next boot. */
-const changedFiles: Check = ({ spec, machine, facts }) => {
+const changedFiles: BootCheck = ({ spec, machine, facts }) => {
   const { files } = facts;
   const hostFiles = Object.keys(facts.host?.originals ?? {});
   const changed = alteredFiles(facts, [...componentsOn(spec, machine).flatMap(pathsOf), ...hostFiles]);
@@ -46,7 +49,7 @@ const changedFiles: Check = ({ spec, machine, facts }) => {
 const KERNEL_DEFAULTS: Readonly<Record<string, string>> = { 'net.ipv4.conf.all.rp_filter': '0' };
 
 /** quorate-network.service sets sysctls last at boot, but a package upgrade can apply all files again. */
-const overriddenSysctls: Check = ({ spec, machine, boot }) => {
+const overriddenSysctls: BootCheck = ({ spec, machine, boot }) => {
   const last = new Map(
     boot.sysctls.map((line) => {
       const [key = '', value = ''] = line.text.split('=').map((part) => part.trim());
@@ -67,7 +70,7 @@ const overriddenSysctls: Check = ({ spec, machine, boot }) => {
   });
 };
 
-const blockedModules: Check = ({ spec, machine, boot }) =>
+const blockedModules: BootCheck = ({ spec, machine, boot }) =>
   boot.modprobe.flatMap((line) => {
     const [verb, name = '', command = ''] = line.text.split(' ');
     const isBlocked = verb === 'blacklist' || /(^|\/)(true|false)$/.test(command);
@@ -76,7 +79,7 @@ const blockedModules: Check = ({ spec, machine, boot }) =>
   });
 
 /** quorate's kubelets accept swap unless cluster.yaml says otherwise. */
-const refusedSwap: Check = ({ spec, machine, boot }) => {
+const refusedSwap: BootCheck = ({ spec, machine, boot }) => {
   if (!isNode(machine) || (machine.kubelet?.failSwapOn ?? spec.kubelet?.failSwapOn) !== true) return [];
   const what = 'turns swap on at boot, and with failSwapOn the kubelet then exits';
   return [
@@ -94,7 +97,7 @@ function dataOn({ path, otherPaths = [] }: MachineFacts['disks'][number]): reado
   return [path, ...otherPaths].filter((one) => !isWithin(one, '/var/log') && !WORKING_DIRECTORIES.includes(one));
 }
 
-const transientMounts: Check = ({ facts, boot }) =>
+const transientMounts: BootCheck = ({ facts, boot }) =>
   facts.disks.flatMap((disk): readonly BootRisk[] => {
     const data = dataOn(disk);
     const mount = boot.mounts.findLast(({ target }) => target === disk.mountPoint);
@@ -145,7 +148,7 @@ function addToFstab({ source, root, target, type }: Mount, origin: Mount | undef
 }
 
 /** The disk may hold the real data or old data, so no command is safe. */
-const pendingMounts: Check = ({ facts, boot }) => {
+const pendingMounts: BootCheck = ({ facts, boot }) => {
   const data = facts.disks.flatMap(dataOn);
   const isMounted = (path: string) => boot.mounts.some(({ target }) => target === path);
   const isLink = (path: string) => facts.disks.some((disk) => disk.path === path && !isWithin(path, disk.mountPoint));
@@ -161,7 +164,7 @@ function devicePath({ source }: FstabEntry): string | undefined {
   return tag ? `/dev/disk/by-${tag.toLowerCase()}/${value}` : source.startsWith('/dev/') ? source : undefined;
 }
 
-const missingDevices: Check = ({ facts, boot }) =>
+const missingDevices: BootCheck = ({ facts, boot }) =>
   boot.fstab.flatMap((entry) => {
     const { target, type, options, source } = entry;
     const path = devicePath(entry);
@@ -172,7 +175,7 @@ const missingDevices: Check = ({ facts, boot }) =>
     return [{ what, ...(hasData ? {} : { fix: commentOut(entry) }) }];
   });
 
-const stoppedFirewalls: Check = ({ boot }) =>
+const stoppedFirewalls: BootCheck = ({ boot }) =>
   boot.stoppedFirewalls.map((unit) => ({
     what: `the rules of ${unit} are not loaded, and the next boot loads them: they may block the cluster's ports`,
     fix: ['systemctl', 'disable', unit],
@@ -181,12 +184,12 @@ const stoppedFirewalls: Check = ({ boot }) =>
 const RESOLVED = 'systemd-resolved.service';
 
 /** While systemd-resolved runs, the kubelet is configured to read its resolv.conf. */
-const transientResolver: Check = ({ machine, facts: { units } }) =>
+const transientResolver: BootCheck = ({ machine, facts: { units } }) =>
   isNode(machine) && units[RESOLVED]?.active && !units[RESOLVED].enabled
     ? [{ what: `${RESOLVED} is not enabled, and no pod starts without it`, fix: ['systemctl', 'enable', RESOLVED] }]
     : [];
 
-const CHECKS: readonly (OfPart & { readonly check: Check })[] = [
+const CHECKS: readonly (OfPart & { readonly check: BootCheck })[] = [
   { check: transientMounts },
   { check: pendingMounts },
   { check: missingDevices },
@@ -200,4 +203,32 @@ const CHECKS: readonly (OfPart & { readonly check: Check })[] = [
 
 export function bootRisks(machine: BootRiskInput): readonly BootRisk[] {
   return CHECKS.filter(appliesIn(machine.spec)).flatMap(({ check }) => check(machine));
+}
+
+/** Machines with the same risk share one note, and its command fixes them all. */
+export function bootNotes(spec: ClusterSpec, { machines }: Observation): readonly Finding[] {
+  const found = spec.machines.flatMap((machine) => {
+    const { facts, boot } = machines[machine.name] ?? {};
+    if (facts === undefined || (facts.cluster ?? facts.adopted) === undefined || boot === undefined) return [];
+    const risks: readonly BootRisk[] =
+      boot === null ? [{ what: 'cannot check the boot configuration' }] : bootRisks({ spec, machine, facts, boot });
+    return risks.map((risk) => ({ ...risk, name: machine.name }));
+  });
+  const namesOf = (some: Readonly<typeof found>) => [...new Set(some.map(({ name }) => name))];
+  return [...groupBy(found, ({ what }) => what)].map(([what, risks]) => {
+    // A line's number or a disk's name can differ between machines.
+    const commands = [...groupBy(risks, ({ fix }) => JSON.stringify(fix)).values()].flatMap((same) => {
+      const fix = same[0]?.fix ?? [];
+      return typeof fix === 'string' ? fix : fix.length === 0 ? [] : onMachines(namesOf(same), ...fix);
+    });
+    const kind = risks[0]?.fixKind;
+    return {
+      id: 'next-boot',
+      severity: 'risk',
+      title: `${abbreviateNames(namesOf(risks))}: ${what}`,
+      ...(commands.length > 0 && { command: commands.join(' && ') }),
+      ...(kind && { kind }),
+      more: 'docs/runbooks/next-boot.md',
+    };
+  });
 }

@@ -4,9 +4,8 @@ import { count } from '../../../core/terminal/format.ts';
 import { METALLB_NAMESPACE } from '../../../node/addons/metallb/metallb.ts';
 import { type ClusterSpec, loadBalancers } from '../../../spec/types.ts';
 import { inspectWith, type NextStep, onMachine, repairWith } from '../../advice/next-step.ts';
-import { type Condition, failedWith, notApplicable, ok, unchecked, unknown } from '../../findings/condition.ts';
-import { type Explanation, explainsAll, explainsOn, NEEDS_MACHINE } from '../../findings/explains.ts';
-import type { Situation, SituationRule } from '../../findings/finding.ts';
+import { type Condition, NOT_CHECKED, notApplicable, ok, unknown } from '../../findings/condition.ts';
+import type { Situation } from '../../findings/finding.ts';
 import { type ClusterAddress, fixedAddresses, type SharedAddress } from '../../observe/address-owners.ts';
 import type { Observation } from '../../observed.ts';
 
@@ -85,43 +84,27 @@ function nextStep({ of, name = '', address, strays, devices }: Conflict): NextSt
   );
 }
 
-function explainedBy({ of, name = '', address, strays }: Conflict): readonly Explanation[] {
-  const own = explainsAll(['addresses'], address);
-  if (of === 'machine') return [...own, ...explainsOn([name], NEEDS_MACHINE)];
-  return of === 'endpoint' ? [...own, ...explainsAll(strays.length > 0 ? ['vip'] : ['endpoint'])] : own;
-}
-
 function situationOf(conflict: Conflict): Situation {
-  return {
-    id: 'address-conflict',
-    title: titleOf(conflict),
-    found: evidenceFor(conflict),
-    explains: explainedBy(conflict),
-    ...(conflict.of === 'machine' && { machine: conflict.name }),
-    ...nextStep(conflict),
-  };
+  const { of, name, address, strays } = conflict;
+  const [title, found] = [titleOf(conflict), evidenceFor(conflict)];
+  const effects = {
+    machine: { stage: 'root', machine: name, breaks: 'machines' },
+    endpoint: { breaks: strays.length > 0 ? 'vip' : 'endpoint' },
+    service: {},
+  } as const;
+  const failure = { fails: 'addresses', subject: address, detail: `${title}: ${found.join('; ')}` } as const;
+  return { id: 'address-conflict', title, found, ...failure, ...effects[of], ...nextStep(conflict) };
 }
-
-/** These explain whatever else fails on the machine. */
-export const takenMachineAddresses: SituationRule = (spec, observed) =>
-  conflictsOf(spec, observed).flatMap((one) => (one.of === 'machine' ? situationOf(one) : []));
-
-export const takenFloatingAddresses: SituationRule = (spec, observed) =>
-  conflictsOf(spec, observed).flatMap((one) => (one.of === 'machine' ? [] : situationOf(one)));
 
 export const addressesUnique: Condition = {
   id: 'addresses',
   title: 'no address of the cluster has a second owner',
   isReportedOnly: true,
-  check: (spec, observed) => {
-    const problems = conflictsOf(spec, observed).map((one) => ({
-      text: `${titleOf(one)}: ${evidenceFor(one).join('; ')}`,
-      machines: one.strays,
-      subject: one.address,
-    }));
-    if (problems.length > 0) return failedWith(problems);
-    const owners = observed.inspection?.addresses;
-    if (owners === undefined) return unchecked(observed, 'addresses');
+  inspects: 'addresses',
+  find: (spec, observed) => conflictsOf(spec, observed).map(situationOf),
+  summarize: (_spec, { inspection }) => {
+    const owners = inspection?.addresses;
+    if (owners === undefined) return unknown(NOT_CHECKED);
     if (owners.errors.length > 0) return unknown(`cannot check from ${owners.errors[0]}`);
     if (owners.answered === 0) return notApplicable('no address responds to ARP from another machine');
     return ok(`${owners.answered} of ${count(owners.total, 'address', 'addresses')} checked by ARP`);

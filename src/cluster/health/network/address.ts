@@ -9,8 +9,8 @@ import { isOurs } from '../../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../../spec/types.ts';
 import { adviceFor, ifManaged } from '../../advice/advice.ts';
 import { inspectWith, type NextStep, repairWithUp } from '../../advice/next-step.ts';
-import { explainsAll, explainsOn, NEEDS_MACHINE, NEEDS_MEMBER, NEEDS_QUORUM } from '../../findings/explains.ts';
-import type { Situation, SituationRule } from '../../findings/finding.ts';
+import type { Check } from '../../findings/condition.ts';
+import { broken, type Situation, type SituationRule } from '../../findings/finding.ts';
 import type { Observation } from '../../observed.ts';
 import { describeMoved, findMove, swappedHosts } from '../../view/moved-hosts.ts';
 
@@ -78,7 +78,7 @@ export function addressFix(spec: ClusterSpec, machine: MachineSpec, [other = 'th
 }
 
 /** Every other finding would be a symptom, or name the wrong host. */
-export const movedCluster: SituationRule = (spec, observed) => {
+const movedCluster: SituationRule = (spec, observed) => {
   const swapped = swappedHosts(spec, observed);
   if (swapped.length > 0) {
     const names = swapped.map(({ machine }) => machine.name);
@@ -87,7 +87,9 @@ export const movedCluster: SituationRule = (spec, observed) => {
         id: 'address-changed',
         title: `cluster.yaml leads to the wrong host for ${names.join(', ')}`,
         found: swapped.map(({ machine, is }) => `${is} has ${machine.address}`),
-        explains: explainsOn(names, NEEDS_MACHINE),
+        stage: 'alone',
+        breaks: 'machines',
+        on: names,
         ...inspectWith('quorate plan', 'shows what is left once hosts and cluster.yaml agree'),
       },
     ];
@@ -95,15 +97,24 @@ export const movedCluster: SituationRule = (spec, observed) => {
   const move = findMove(spec, observed);
   if (!move?.isWhole) return [];
   const title = 'the control plane has moved to new addresses';
-  const explains = explainsAll([...NEEDS_QUORUM, ...NEEDS_MACHINE]);
-  return [{ id: 'address-changed', title, found: move.hosts.map(describeMoved), explains, ...MOVE }];
+  return [
+    {
+      id: 'address-changed',
+      title,
+      found: move.hosts.map(describeMoved),
+      stage: 'alone',
+      breaks: 'machines',
+      covers: broken('etcd-quorum'),
+      ...MOVE,
+    },
+  ];
 };
 
-export const changedAddresses: SituationRule = (spec, { machines, kube }) => {
+const changedAddresses: SituationRule = (spec, { machines, kube }) => {
   const moving = findMove(spec, { machines })?.hosts ?? [];
   return spec.machines.flatMap((machine): Situation[] => {
     const { name, address } = machine;
-    const about = { id: 'address-changed', machine: name, explains: explainsOn([name], NEEDS_MEMBER) } as const;
+    const about = { id: 'address-changed', machine: name, stage: 'root', breaks: 'etcd-members' } as const;
     const host = moving.find((one) => one.machine === machine);
     if (host) return [{ ...about, title: `${name} has a new address`, found: [describeMoved(host)], ...MOVE }];
     const former = findByName(ifPresent(kube)?.record?.machines, name)?.address ?? address;
@@ -137,4 +148,8 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) => {
         };
     return [{ ...about, title: `${name} has lost its address`, found, ...repair }];
   });
+};
+
+export const addressesKept: Check = {
+  find: (spec, observed) => [...movedCluster(spec, observed), ...changedAddresses(spec, observed)],
 };

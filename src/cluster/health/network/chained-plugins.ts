@@ -1,4 +1,5 @@
 // Whether pods get what quorate's chained CNI plugins give them. They work without it, so these are notes.
+
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { messageOf } from '../../../core/errors.ts';
@@ -10,17 +11,28 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import { type Component, runsThere } from '../../../node/component.ts';
 import { CNI_DIR, NETWORK_NAMES } from '../../../node/network/chained-plugin.ts';
 import { POD_RETRY_SCRIPT_PATH, podRetry, podRetryScript } from '../../../node/network/pod-retry.ts';
+import { isRetryUnsupported, RETRY_UNIT } from '../../../node/network/service-retry.ts';
 import { tcpTimeouts } from '../../../node/network/tcp-timeouts.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
 import { RETRIES_SYSCTL, SHORT_TCP_SYSCTLS, setsPodSysctls } from '../../../spec/network/tcp-timeouts.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
 import { onMachines } from '../../advice/next-step.ts';
-import type { Note } from '../../findings/notes.ts';
+import type { Finding } from '../../findings/finding.ts';
+import { showJournal } from '../../findings/machine.ts';
 import { PROBE_CONCURRENCY, readyNodes } from '../../network/network.ts';
 import type { Observation } from '../../observed.ts';
 import firstNetwork from './first-network.sh';
 
-const RETRY = { id: 'pod-retry', more: 'docs/guides/connections.md#pods-without-the-retry-rules' } as const;
-const DISPLACED = { id: 'network-displaced', more: 'docs/reference/differences-from-kubeadm.md#multus' } as const;
+const RETRY = {
+  id: 'pod-retry',
+  severity: 'note',
+  more: 'docs/guides/connections.md#pods-without-the-retry-rules',
+} as const;
+const DISPLACED = {
+  id: 'network-displaced',
+  severity: 'note',
+  more: 'docs/reference/differences-from-kubeadm.md#multus',
+} as const;
 
 interface NodeOutput {
   readonly node: string;
@@ -31,18 +43,18 @@ interface NodeOutput {
 const nodesOf = (outputs: readonly NodeOutput[]): readonly string[] => outputs.map(({ node }) => node);
 
 /** Throws only ABORTED. */
-export async function podRetryNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
+export async function podRetryNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Finding[]> {
   // flannel's pods use the rules of their node.
   if (fleet.spec.networking.former !== undefined) return [];
   const outputs = await runWhere(ctx, fleet, observed, [podRetry], podRetryScript());
-  const unchecked = failures(outputs, 'the retry rules of pods').map((text) => ({ ...RETRY, text }));
+  const unchecked = failures(outputs, 'the retry rules of pods').map((title) => ({ ...RETRY, title }));
   const nodes = nodesOf(outputs.filter(({ lines }) => lines.length > 0));
   if (nodes.length === 0) return unchecked;
   const pods = abbreviateNames(outputs.flatMap(({ lines }) => lines));
-  const text = `${abbreviateNames(nodes)}: pods lack the retry rules, so their connections to a dead node's pods fail until it is NotReady: ${pods}`;
+  const title = `${abbreviateNames(nodes)}: pods lack the retry rules, so their connections to a dead node's pods fail until it is NotReady: ${pods}`;
   const load = onMachines(nodes, POD_RETRY_SCRIPT_PATH, 'load');
   const hasScript = nodes.every((node) => observed.machines[node]?.facts?.files[POD_RETRY_SCRIPT_PATH] !== undefined);
-  return [{ ...RETRY, text, fix: hasScript ? load : `quorate up && ${load}` }, ...unchecked];
+  return [{ ...RETRY, title, command: hasScript ? load : `quorate up && ${load}` }, ...unchecked];
 }
 
 /** Throws only ABORTED. */
@@ -50,7 +62,7 @@ export async function displacedNetworkNotes(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
-): Promise<readonly Note[]> {
+): Promise<readonly Finding[]> {
   const script = renderScript(firstNetwork, {
     CNI_DIR,
     CHAINED_NETWORKS: Object.values(NETWORK_NAMES).join(' '),
@@ -58,17 +70,17 @@ export async function displacedNetworkNotes(
   });
   const outputs = await runWhere(ctx, fleet, observed, [podRetry, tcpTimeouts], script);
   const displaced = outputs.filter(({ lines: [, state] }) => state === 'unchained' || state === 'unused');
-  const notes = [...groupBy(displaced, ({ lines: [network = ''] }) => network)].map(([network, same]): Note => {
+  const notes = [...groupBy(displaced, ({ lines: [network = ''] }) => network)].map(([network, same]): Finding => {
     const [name, ...path] = network.split(' ');
     const verb = same.some(({ lines: [, state] }) => state === 'unchained') ? 'do' : 'may';
     return {
       ...DISPLACED,
-      text: `${abbreviateNames(nodesOf(same))}: containerd uses the network ${name} of ${path.join(' ')}, so new pods ${verb} not get quorate's settings for fast failover`,
-      fix: onMachines(nodesOf(same).slice(0, 1), 'ls', '-l', CNI_DIR),
-      fixKind: 'inspect',
+      title: `${abbreviateNames(nodesOf(same))}: containerd uses the network ${name} of ${path.join(' ')}, so new pods ${verb} not get quorate's settings for fast failover`,
+      command: onMachines(nodesOf(same).slice(0, 1), 'ls', '-l', CNI_DIR),
+      kind: 'inspect',
     };
   });
-  return [...notes, ...failures(outputs, 'the CNI configuration').map((text) => ({ ...DISPLACED, text }))];
+  return [...notes, ...failures(outputs, 'the CNI configuration').map((title) => ({ ...DISPLACED, title }))];
 }
 
 /** On the Ready nodes that have one of the components. */
@@ -99,4 +111,17 @@ function failures(outputs: readonly NodeOutput[], what: string): readonly string
   return [...groupBy(failed, ({ error = '' }) => error)].map(
     ([error, same]) => `${abbreviateNames(nodesOf(same))}: cannot check ${what}: ${error}`,
   );
+}
+
+export function serviceRetryNotes(spec: ClusterSpec, { machines }: Observation): readonly Finding[] {
+  const names = spec.machines.flatMap((machine) => {
+    const facts = machines[machine.name]?.facts;
+    return facts && isRetryUnsupported(spec, machine, facts) ? machine.name : [];
+  });
+  if (names.length === 0) return [];
+  const title = `${abbreviateNames(names)}: nft could not load the rules of ${RETRY_UNIT}, so connections to a dead node's pods fail until it is NotReady`;
+  const { command } = showJournal(names.join(','), RETRY_UNIT);
+  return [
+    { id: 'service-retry', severity: 'note', title, command, kind: 'inspect', more: 'docs/guides/applications.md' },
+  ];
 }

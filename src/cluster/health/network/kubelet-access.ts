@@ -6,18 +6,16 @@ import { floatingAddresses } from '../../../node/facts/endpoint-facts.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { inspectWith, onMachine, repairWith, repairWithUp } from '../../advice/next-step.ts';
-import { type Condition, failedWith, unchecked } from '../../findings/condition.ts';
-import { explainsOn } from '../../findings/explains.ts';
-import type { Finding } from '../../findings/finding.ts';
-import { problemOf } from '../../findings/finding.ts';
+import type { Condition } from '../../findings/condition.ts';
+import { failing, type Situation } from '../../findings/finding.ts';
 import type { Observation } from '../../observed.ts';
 import { kubeletsReachable } from './paths.ts';
 
 /** The API server then asks another kubelet, which responds, and does not know the pod. */
-function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): readonly Finding[] {
+function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): readonly Situation[] {
   const floating = Object.values(machines).flatMap(({ facts }) => floatingAddresses(facts));
   const nodes = ifPresent(kube)?.nodes ?? [];
-  return nodes.flatMap(({ name, address }): Finding[] => {
+  return nodes.flatMap(({ name, address }): Situation[] => {
     const own = spec.machines.find((machine) => machine.name === name)?.address;
     if (own === undefined || own === address || address === '') return [];
     const twin = nodes.find((other) => other.name !== name && other.address === address);
@@ -28,7 +26,7 @@ function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): 
       {
         id: 'address-changed',
         machine: name,
-        explains: explainsOn([name], ['kubelets']),
+        fails: 'kubelets',
         title: `the kubelet of ${name} reports ${what}, ${address}, as its own`,
         found: [`${name} is ${own}; kubectl logs and exec for its pods can reach another machine`],
         ...inspectWith(
@@ -40,20 +38,20 @@ function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): 
   });
 }
 
-export function unusableKubelets(spec: ClusterSpec, observed: Observation): readonly Finding[] {
+function unusableKubelets(spec: ClusterSpec, observed: Observation): readonly Situation[] {
   const misaddressed = misaddressedNodes(spec, observed);
   const failures = observed.inspection?.kubelets ?? [];
   const others = failures.filter(({ node }) => !misaddressed.some(({ machine }) => machine === node));
   return [
     ...misaddressed,
-    ...others.map(({ node, error, request }): Finding => {
+    ...others.map(({ node, error, request }): Situation => {
       const about = {
         id: 'node-broken',
         machine: node,
         layer: 'kubelet',
         isContained: true,
         found: [error],
-        explains: explainsOn([node], ['kubelets']),
+        fails: 'kubelets',
       } as const;
       const title = `kubectl logs and exec fail on ${node}`;
       if (request === undefined) {
@@ -73,12 +71,12 @@ export function unusableKubelets(spec: ClusterSpec, observed: Observation): read
 
 export const kubeletsUsable: Condition = {
   ...kubeletsReachable,
-  check: (spec, observed) => {
-    const ports = kubeletsReachable.check(spec, observed);
-    const problems = unusableKubelets(spec, observed).map((one) =>
-      problemOf(one, `${one.title}; next: ${one.command}`),
-    );
-    if (problems.length > 0) return failedWith([...(ports.state === 'failed' ? ports.problems : []), ...problems]);
-    return ports.state === 'ok' && observed.inspection?.errors?.kubelets ? unchecked(observed, 'kubelets') : ports;
+  find: (spec, observed) => {
+    const why = observed.inspection?.network && observed.inspection.errors?.kubelets;
+    const found = [
+      ...kubeletsReachable.find(spec, observed),
+      ...unusableKubelets(spec, observed).map((one) => ({ ...one, detail: `${one.title}; next: ${one.command}` })),
+    ];
+    return found.length === 0 && why !== undefined ? [failing('kubelets', `cannot check: ${why}`)] : found;
   },
 };

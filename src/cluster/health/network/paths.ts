@@ -5,16 +5,9 @@ import { abbreviateNames } from '../../../core/text.ts';
 import { podNetworkOf } from '../../../node/addons/cni.ts';
 import { type ClusterSpec, isNode } from '../../../spec/types.ts';
 import { inspectWith, type NextStep, onMachine } from '../../advice/next-step.ts';
-import {
-  type Condition,
-  expectNoProblems,
-  notApplicable,
-  type Problem,
-  unchecked,
-  unknownIfUnchecked,
-} from '../../findings/condition.ts';
-import { explainsOn, NEEDS_MEMBER } from '../../findings/explains.ts';
-import type { Situation } from '../../findings/finding.ts';
+import { type Condition, notApplicable, ok, unknownIfUnchecked } from '../../findings/condition.ts';
+import { broken, type Finding, failing, type Situation, type SituationRule } from '../../findings/finding.ts';
+import type { ConditionId } from '../../findings/needs.ts';
 import { hasJustStarted } from '../../findings/starting.ts';
 import { withPreviousNetwork } from '../../network/former-network.ts';
 import { type ProbedConnection, readyNodes } from '../../network/network.ts';
@@ -182,7 +175,7 @@ export function brokenPaths(observed: Observation, faults: readonly PathFault[])
       ),
       machine,
       ...(other !== undefined && { machines: [machine, other] }),
-      explains: explainsOn(endsOf({ machine, other }), NEEDS_MEMBER),
+      breaks: 'etcd-members',
       ...inspectWith(step, `${rest} or a rule that drops packets, at both ends and in the network between them`),
     };
   });
@@ -196,11 +189,11 @@ function describeMtus({ machines }: Observation): string {
   return groups.length === 0 ? '' : ` (MTU ${groups.join('; ')})`;
 }
 
-function notTried(paths: readonly ProbedConnection[]): readonly Problem[] {
+function notTried(id: ConditionId, paths: readonly ProbedConnection[]): readonly Finding[] {
   const left = paths.filter(({ answer }) => answer === 'unchecked');
   const ends = (end: 'from' | 'to') => abbreviateNames([...new Set(left.map((path) => path[end]))]);
   const machines = [...new Set(left.map(({ from }) => from))];
-  return left.length === 0 ? [] : [{ text: `cannot check from ${ends('from')} to ${ends('to')}`, machines }];
+  return left.length === 0 ? [] : [failing(id, `cannot check from ${ends('from')} to ${ends('to')}`, machines)];
 }
 
 function reached(
@@ -209,23 +202,29 @@ function reached(
   say: (found: IsolatedMachine, spec: ClusterSpec, observed: Observation) => string,
   summarize: (paths: readonly ProbedConnection[]) => string,
 ): Condition {
+  const isMeant = ({ what }: ProbedConnection) => kinds.includes(what);
   return {
     ...about,
-    check: (spec, observed) => {
-      const { inspection } = observed;
-      if (inspection?.network === undefined) return unchecked(observed, 'network');
-      const isMeant = ({ what }: ProbedConnection) => kinds.includes(what);
-      const dialled = inspection.network.filter(isMeant);
-      if (dialled.length === 0) return notApplicable('there is no connection to check');
-      const problems = isolatedMachines(inspection.network).flatMap((found) => {
+    inspects: 'network',
+    find: (spec, observed) => {
+      const paths = observed.inspection?.network ?? [];
+      const failures = isolatedMachines(paths).flatMap((found) => {
         const unanswered = found.unanswered.filter(isMeant);
         if (unanswered.length === 0) return [];
-        const text = say({ ...found, unanswered }, withPreviousNetwork(spec, observed), observed);
-        return [{ text, machines: endsOf(found) }];
+        return failing(
+          about.id,
+          say({ ...found, unanswered }, withPreviousNetwork(spec, observed), observed),
+          endsOf(found),
+        );
       });
+      return [...failures, ...notTried(about.id, paths.filter(isMeant))];
+    },
+    summarize: (spec, observed) => {
+      const dialled = (observed.inspection?.network ?? []).filter(isMeant);
+      if (dialled.length === 0) return notApplicable('there is no connection to check');
       const ready = new Set(readyNodes(spec, observed));
       const others = spec.machines.flatMap((machine) => (isNode(machine) && !ready.has(machine) ? machine.name : []));
-      return unknownIfUnchecked(others, expectNoProblems([...problems, ...notTried(dialled)], summarize(dialled)));
+      return unknownIfUnchecked(others, ok(summarize(dialled)));
     },
   };
 }
@@ -244,7 +243,7 @@ export const kubeletsReachable: Condition = reached(
 );
 
 /** What Services and DNS need. */
-export const podsReachable: Condition = reached(
+const podPaths = reached(
   ['pod', 'tunnel'],
   { id: 'pod-network', title: 'pods reach pods on other nodes' },
   (found, spec, observed) => {
@@ -263,6 +262,38 @@ export const podsReachable: Condition = reached(
   },
   countPairs,
 );
+
+export const podsReachable: Condition = {
+  ...podPaths,
+  find: (spec, observed) => [...podPaths.find(spec, observed), ...isolatedNodes(spec, observed)],
+};
+
+/** Nodes behind a firewall, or whose pod network is broken. Their kubelets still report that all is well. */
+const isolatedNodes: SituationRule = (spec, observed) =>
+  isolatedMachines(observed.inspection?.network ?? []).flatMap((found): Situation | [] => {
+    const { machine, other, unanswered } = found;
+    const { why, isStarting, ...step } = diagnoseConnectivity(withPreviousNetwork(spec, observed), observed, found);
+    if (isStarting) return [];
+    const isKnown = unanswered.some(({ cause }) => cause !== undefined && cause !== 'blocked');
+    return {
+      id: 'node-cut-off',
+      layer: 'pod-network',
+      title:
+        other === undefined
+          ? `${machine} is cut off from other nodes`
+          : `${machine} and ${other} are cut off from each other`,
+      found: [...new Set(unanswered.map(pathWords)), ...(isKnown ? [why] : [])],
+      covers: [...broken('pod-network', endsOf(found)), ...broken('kubelets', endsOf(found))],
+      machine,
+      ...(other !== undefined && { machines: [machine, other], on: [machine] }),
+      ...step,
+    };
+  });
+
+function pathWords({ from, to, what, answer }: ProbedConnection): string {
+  const target = what === 'kubelet' ? `port 10250 of ${to}` : `pods on ${to}`;
+  return answer === 'pods-only' ? `pods on ${from} do not reach ${target}` : `${from} does not reach ${target}`;
+}
 
 /** `10 pairs of nodes`, `612 of 4950 pairs of nodes, others each time`. */
 function countPairs(paths: readonly ProbedConnection[]): string {

@@ -5,18 +5,8 @@ import { abbreviateNames } from '../../../core/text.ts';
 import { type ClusterSpec, isNode } from '../../../spec/types.ts';
 import { adviceFor } from '../../advice/advice.ts';
 import { inspectWith, type NextStep, onMachine } from '../../advice/next-step.ts';
-import {
-  type Condition,
-  failedWith,
-  notApplicable,
-  ok,
-  type Problem,
-  unchecked,
-  unknown,
-  unknownIfUnchecked,
-} from '../../findings/condition.ts';
-import { explainsOn } from '../../findings/explains.ts';
-import type { Finding, SituationRule } from '../../findings/finding.ts';
+import { type Condition, notApplicable, ok, unknown, unknownIfUnchecked } from '../../findings/condition.ts';
+import { type Finding, failing, type Situation, type SituationRule } from '../../findings/finding.ts';
 import { hasJustStarted } from '../../findings/starting.ts';
 import type { PolicyCoverage } from '../../network/policy-coverage.ts';
 import { isAttemptSuccessful, type NodeAccess, type ServiceAttempt } from '../../network/service-access.ts';
@@ -102,18 +92,18 @@ function accessFailures(spec: ClusterSpec, observed: Observation): readonly (Acc
 }
 
 /** `w1, w2: cannot resolve …` */
-function serviceProblems(spec: ClusterSpec, observed: Observation): readonly Problem[] {
-  return accessFailures(spec, observed).map(({ what, nodes, step, hint }) => ({
-    text: `${abbreviateNames(nodes)}: ${what}${step ? `; ${hint ?? `next: ${step.command}`}` : ''}`,
-    machines: nodes,
-  }));
+function failuresOf(spec: ClusterSpec, observed: Observation): readonly Finding[] {
+  return accessFailures(spec, observed).map(({ what, nodes, step, hint }) => {
+    const advice = step ? `; ${hint ?? `next: ${step.command}`}` : '';
+    return failing('service-access', `${abbreviateNames(nodes)}: ${what}${advice}`, nodes);
+  });
 }
 
 /** A broken node with a CoreDNS pod or an API server makes requests from all others fail. */
-export const unusableServices: SituationRule = (spec, observed) => {
+const unusableServices: SituationRule = (spec, observed) => {
   const isDnsDown = ifPresent(observed.kube)?.dnsNodes.length === 0;
   if (isDnsDown || missingObjects(spec, observed).length > 0 || wrongAddresses(observed).length > 0) return [];
-  return accessFailures(spec, observed).flatMap(({ what, nodes, step, hint }): Finding[] => {
+  return accessFailures(spec, observed).flatMap(({ what, nodes, step, hint }): Situation[] => {
     if (step === undefined || nodes.every((node) => hasJustStarted(observed, node))) return [];
     const title = `Services or DNS do not work on ${abbreviateNames(nodes)}`;
     return [
@@ -124,7 +114,7 @@ export const unusableServices: SituationRule = (spec, observed) => {
         machines: nodes,
         title,
         found: [what, ...(hint ? [hint] : [])],
-        explains: explainsOn(nodes, ['service-access']),
+        breaks: 'service-access',
         ...step,
       },
     ];
@@ -141,13 +131,12 @@ export function lacksOnlyDnsCache(observed: Observation): boolean {
 export const servicesUsable: Condition = {
   id: 'service-access',
   title: 'every node reaches a Service and resolves a name',
-  check: (spec, observed) => {
-    if (observed.inspection?.services === undefined) return unchecked(observed, 'services');
+  inspects: 'services',
+  find: (spec, observed) => [...failuresOf(spec, observed), ...unusableServices(spec, observed)],
+  summarize: (spec, observed) => {
     const verdicts = verdictsOf(observed);
     const nodesIn = (state: Verdict['state']) =>
       verdicts.flatMap((one) => (one.verdict.state === state ? one.node : []));
-    const problems = serviceProblems(spec, observed);
-    if (problems.length > 0) return failedWith(problems);
     const [doubtful, without, decided] = [nodesIn('doubtful'), nodesIn('no-source'), nodesIn('ok').length];
     if (doubtful.length > 0)
       return unknown(

@@ -5,7 +5,7 @@ import { firstLine } from '../../../core/text.ts';
 import type { Timeout } from '../../../core/time/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../../core/time/wait.ts';
 import { type Fleet, pauseFor } from '../../../machines/fleet.ts';
-import type { Note } from '../../findings/notes.ts';
+import type { Finding } from '../../findings/finding.ts';
 import { type KubeClient, overFewConnections } from '../../kube/client.ts';
 import { connectKube } from '../../kube/connect.ts';
 import { clocksOf } from '../../machines/clocks.ts';
@@ -60,15 +60,16 @@ export async function awaitStartup(
 }
 
 /** For a check that does not wait. Throws ABORTED. */
-export async function startupNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
+export async function startupNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Finding[]> {
   const { pending } = await startupReader(ctx, fleet, observed)();
   if (pending.length === 0) return [];
   return [
     {
       id: 'pods-starting',
-      text: `a node has just started, and requests may fail (${pending.join('; ')})`,
-      fix: 'quorate health --wait',
-      fixKind: 'inspect',
+      severity: 'note',
+      title: `a node has just started, and requests may fail (${pending.join('; ')})`,
+      command: 'quorate health --wait',
+      kind: 'inspect',
       more: 'docs/guides/change-a-cluster.md#when-a-cluster-is-healthy',
     },
   ];

@@ -5,23 +5,18 @@ import { kubectl, patchCommand } from '../../../cluster/admission/admission-fix.
 import { limitRangeIn } from '../../../cluster/admission/limit-ranges.ts';
 import { inspectWith, repairWith } from '../../../cluster/advice/next-step.ts';
 import { restartComponent } from '../../../cluster/advice/restart.ts';
-import { apiFix } from '../../../cluster/health/notes.ts';
+import { apiFix } from '../../../cluster/health/control-plane/api-services.ts';
 import type { V1SubjectAccessReview } from '../../../cluster/kube/api-types.ts';
 import { unlessMissing } from '../../../cluster/kube/client.ts';
 import { resourceOf } from '../../../cluster/kube/objects.ts';
 import { collectionPath } from '../../../cluster/kube/resources.ts';
-import type { Observation } from '../../../cluster/observed.ts';
-import { clusterView } from '../../../cluster/view/view.ts';
-import { abbreviateNames } from '../../../core/text.ts';
 import type { Kind } from '../../../node/addons/addon.ts';
 import { LOCAL_PATH_NAMESPACE } from '../../../node/addons/local-path/local-path.ts';
-import { nodeTaints } from '../../../node/kubelet/node-labels.ts';
-import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Blame, MissingResource } from '../../reports/blame.ts';
 import type { Claim, Culprit } from '../../reports/types.ts';
 import { policyCulprit, webhookCulprit } from './admission.ts';
-import type { BlameOf, Found, Inquiry } from './inquiry.ts';
-import { readNamed } from './inquiry.ts';
+import { type BlameOf, type Found, type Inquiry, readNamed } from './inquiry.ts';
+import { closedNodes, idleScheduler } from './nodes.ts';
 
 /** Undefined if it is no longer in the way. Throws the errors of KubeClient. */
 export async function findCulprit(inquiry: Inquiry, blame: Blame): Found {
@@ -39,7 +34,9 @@ export async function findCulprit(inquiry: Inquiry, blame: Blame): Found {
     case 'aggregated-api':
       return aggregatedApi(inquiry, blame.name);
     case 'nodes':
-      return closedNodes(inquiry.spec, inquiry.observed, blame.name === 'Too many pods');
+      return closedNodes(inquiry);
+    case 'scheduler':
+      return idleScheduler(inquiry);
     case 'limit-range': {
       const { kube, claim } = inquiry;
       const namespace = await refusingNamespace(inquiry);
@@ -138,15 +135,25 @@ const KINDS: Readonly<Record<MissingResource, Kind>> = {
   csidriver: ['storage.k8s.io/v1', 'CSIDriver'],
 };
 
-async function missing({ kube, claim }: Inquiry, { name, resource }: BlameOf<'missing'>): Found {
+interface CsiNode {
+  readonly spec?: { readonly drivers?: readonly { readonly name: string }[] | null };
+}
+
+async function missing({ kube, claim, subject }: Inquiry, { name, resource }: BlameOf<'missing'>): Found {
   const { namespace = 'default' } = claim.subject ?? {};
   const about = { object: `${resource}/${name}`, state: 'is missing' };
   if (resource === 'csidriver') {
+    const node = subject.pod?.spec?.nodeName;
+    const known = node
+      ? ((await readNamed(kube, 'storage.k8s.io/v1', 'CSINode', node)) as CsiNode | undefined)
+      : undefined;
+    if (known?.spec?.drivers?.some((one) => one.name === name)) return undefined;
+    const isInstalled = (await readNamed(kube, ...KINDS.csidriver, name)) !== undefined;
     const show = inspectWith(
       kubectl('get', 'csinodes', '-o', 'custom-columns=NODE:.metadata.name,DRIVERS:.spec.drivers[*].name'),
       "shows the nodes that have the driver; start its node plugin on the pod's node",
     );
-    return { ...about, state: "is not registered on the pod's node", isOfWorkload: true, ...show };
+    return { ...about, state: "is not registered on the pod's node", isOfWorkload: !isInstalled, ...show };
   }
   if (await readNamed(kube, ...KINDS[resource], name, namespace)) return undefined;
   if (resource === 'configmap' || (resource === 'serviceaccount' && name === 'default'))
@@ -197,47 +204,6 @@ function aggregatedApi({ observed }: Inquiry, named: string): Culprit | undefine
         )
       : inspectWith(apiFix(api), `shows its server${api.isOwn ? '' : `; if that is gone for good: ${remove}`}`);
   return { object: `apiservice/${api.name}`, state: `is not available (${api.reason})`, ...step };
-}
-
-/** Taints of node conditions, and of the roles in cluster.yaml, are not the cause. */
-function closedNodes(spec: ClusterSpec, observed: Observation, isFull: boolean): Culprit | undefined {
-  if (isFull) {
-    const step = inspectWith(
-      kubectl('get', 'pods', '-A', '-o', 'wide', '--sort-by=.spec.nodeName'),
-      'shows what fills them; delete pods, add a node, or raise kubelet.maxPods',
-    );
-    return { object: 'nodes', state: 'have reached their limit of pods', isOfWorkload: true, ...step };
-  }
-  const nodes = spec.machines.flatMap((machine) => {
-    const { node } = clusterView(spec, observed).machine(machine.name);
-    if (!node?.ready || (machine.role !== 'worker' && !machine.takesWorkloads)) return [];
-    const isOwn = (key: string) =>
-      key.startsWith('node.kubernetes.io/') || nodeTaints(machine).some((one) => one.key === key);
-    return { ...node, taints: node.taints.filter(({ key, effect }) => effect !== 'PreferNoSchedule' && !isOwn(key)) };
-  });
-  const [first] = nodes;
-  if (first === undefined || nodes.some((one) => one.cordonedFor || (one.schedulable && one.taints.length === 0)))
-    return undefined;
-  const cordoned = nodes.filter(({ taints }) => taints.length === 0).map(({ name }) => name);
-  if (cordoned.length > 0)
-    return {
-      object: `node ${abbreviateNames(cordoned)}`,
-      state: 'is cordoned, and no other takes workloads',
-      ...repairWith(
-        `quorate node uncordon ${cordoned.join(' ')}`,
-        'lets pods run there again; do it once the maintenance is over',
-      ),
-    };
-  const taints = first.taints.map(({ key, effect }) => `${key}:${effect}`);
-  const same = nodes.filter((node) =>
-    taints.every((taint) => node.taints.some(({ key, effect }) => `${key}:${effect}` === taint)),
-  );
-  const command = kubectl('taint', 'node', ...same.map(({ name }) => name), ...taints.map((taint) => `${taint}-`));
-  return {
-    object: `the taint ${taints.join(', ')}`,
-    state: 'keeps workloads off every node',
-    ...repairWith(command, 'removes it; if somebody intended it, add a toleration instead'),
-  };
 }
 
 /** The provisioner of a claim creates its helper pods in its own namespace. Its events have its pod's name. */

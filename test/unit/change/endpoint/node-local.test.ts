@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { refuseEndpointChange } from '../../../../src/change/endpoint/guard.ts';
 import { MOVE_BEFORE_ROLL, MOVE_TO_ENDPOINT } from '../../../../src/change/endpoint/phases.ts';
-import { brokenApiPaths, nodeBalancersWork } from '../../../../src/cluster/health/endpoint/node-balancers.ts';
+import { resultOf } from '../../../../src/cluster/findings/condition.ts';
+import { isSituation } from '../../../../src/cluster/findings/views.ts';
+import { nodeBalancersWork } from '../../../../src/cluster/health/endpoint/node-balancers.ts';
 import { compareRecords } from '../../../../src/cluster/kube/probe-endpoint.ts';
 import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import { addonObjects } from '../../../../src/node/addons/index.ts';
@@ -165,10 +167,13 @@ describe('the diagnosis', () => {
       machines: Object.fromEntries(ALL.map((name) => [name, { name, state: 'running', facts } as const])),
       apiServers: Object.keys(UP).map((machine) => ({ machine, ready: machine !== 'cp3' })),
     };
-    expect(brokenApiPaths(on, observed).map((one) => one.command)).toEqual(
-      command ? [expect.stringContaining(command)] : [],
-    );
-    expect(nodeBalancersWork.check(on, observed).state).toBe(command ? 'failed' : 'ok');
+    expect(
+      nodeBalancersWork
+        .find(on, observed)
+        .filter(isSituation)
+        .map((one) => one.command),
+    ).toEqual(command ? [expect.stringContaining(command)] : []);
+    expect(resultOf(nodeBalancersWork, on, observed).state).toBe(command ? 'failed' : 'ok');
   });
 
   it.each([

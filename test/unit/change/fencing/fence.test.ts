@@ -14,6 +14,7 @@ import { fenceQuestion } from '../../../../src/cli/commands/node/fence.ts';
 import type { Io } from '../../../../src/cli/io.ts';
 import { openSession } from '../../../../src/cli/session.ts';
 import { OUT_OF_SERVICE } from '../../../../src/cluster/fencing/fence.ts';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
 import { maintenanceNotes } from '../../../../src/cluster/health/machines/maintenance.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import type { MachineProvider, MachineStatus } from '../../../../src/machines/machine.ts';
@@ -212,7 +213,9 @@ describe('the return', () => {
     ];
     expect(
       stages.map((observed) => [
-        ...maintenanceNotes(spec, observed).map(({ id, fix }) => fix ?? id),
+        ...maintenanceNotes(spec, observed)
+          .map(noteOf)
+          .map(({ id, fix }) => fix ?? id),
         ...returnNodes.plan(spec, observed).map(({ id }) => id),
       ]),
     ).toEqual([

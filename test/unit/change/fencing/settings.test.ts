@@ -8,6 +8,7 @@ import { readRecords } from '../../../../src/change/fencing/records.ts';
 import { trustedSwitches } from '../../../../src/change/fencing/trust.ts';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { fenceWatcherIn } from '../../../../src/cluster/fencing/fence-watcher.ts';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
 import { maintenanceNotes } from '../../../../src/cluster/health/machines/maintenance.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
 import type { ObservedKube } from '../../../../src/cluster/observed-kube.ts';
@@ -132,7 +133,9 @@ describe('a watcher', () => {
     const observed = await observedWith(5, { problems: [{ node: 'w2', message: 'timed out' }], unfenceable: ['w2'] });
     const text = renderStatus(statusReport(spec, observed), makeTheme({ isTTY: false, env: {} }));
     expect(text).toMatch(/not covered: w2\n.*does not cover w2: timed out/s);
-    expect(maintenanceNotes(spec, withDead(observed, 'w2'))[0]?.fix).toBe('quorate node fence w2 --confirm w2');
+    expect(maintenanceNotes(spec, withDead(observed, 'w2')).map(noteOf)[0]?.fix).toBe(
+      'quorate node fence w2 --confirm w2',
+    );
   });
 
   it('brings back a StatefulSet of one lost node that it covers, unless its volume is local', () => {

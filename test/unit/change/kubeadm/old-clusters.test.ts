@@ -5,7 +5,7 @@ import { ownersPods } from '../../../../src/change/kubeadm/join/owners-pods.ts';
 import { skippedPhases } from '../../../../src/change/kubeadm/join/run-join.ts';
 import { runtimeWarnings } from '../../../../src/change/kubeadm/upgrade/checks.ts';
 import { stopsOnTheWay } from '../../../../src/change/kubeadm/upgrade/upgrade-path.ts';
-import { deadVoters } from '../../../../src/cluster/health/dead-voters.ts';
+import { deadVoters } from '../../../../src/cluster/health/etcd/dead-voters.ts';
 import type { Observed } from '../../../../src/cluster/observed.ts';
 import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
 import type { MachineSpec } from '../../../../src/spec/types.ts';

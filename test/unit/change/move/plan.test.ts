@@ -11,7 +11,7 @@ import { MOVE_PLAN, upPlan } from '../../../../src/change/up/up-plan.ts';
 import { changedAddressHint } from '../../../../src/cluster/health/network/address.ts';
 import type { Observation } from '../../../../src/cluster/observed.ts';
 import { addressDigest, findMove, MOVE_MARK, moveMarkOf } from '../../../../src/cluster/view/moved-hosts.ts';
-import { evaluateExamination } from '../../../../src/diagnosis/rules/examination.ts';
+import { evaluateExamination } from '../../../../src/diagnosis/examination.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
 import { EMPTY_LAYOUT } from '../../../../src/node/facts/layout.ts';

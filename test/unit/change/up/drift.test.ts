@@ -5,6 +5,7 @@ import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { diffFileGroup } from '../../../../src/change/files/managed-files.ts';
 import { fileGroupInput, fileGroupOf } from '../../../../src/change/files/node-groups.ts';
 import { PHASES } from '../../../../src/change/up/phases.ts';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
 import { overridingDropIns } from '../../../../src/cluster/health/machines/drop-ins.ts';
 import type { FileState, MachineFacts } from '../../../../src/node/facts/facts.ts';
 import { kubelet } from '../../../../src/node/kubelet/kubelet.ts';
@@ -113,7 +114,9 @@ it('notes a drop-in only if it overrides a setting of quorate', async () => {
     [`${directory}/proxy.conf`]: ['Environment', 'CPUWeight'],
     [`${directory}/override.conf`]: ['Restart', 'Nice'],
   };
-  expect(overridingDropIns(spec, await observedWith('w1', () => ({ dropIns }))).map(({ text }) => text)).toEqual([
-    `w1: ${directory}/override.conf overrides Restart of kubelet.service`,
-  ]);
+  expect(
+    overridingDropIns(spec, await observedWith('w1', () => ({ dropIns })))
+      .map(noteOf)
+      .map(({ text }) => text),
+  ).toEqual([`w1: ${directory}/override.conf overrides Restart of kubelet.service`]);
 });

@@ -8,6 +8,7 @@ import { forArch } from '../../../../src/artifacts/platform.ts';
 import { planOf } from '../../../../src/change/engine/change-cluster.ts';
 import { nodesWithUnbundledPlugins, unbundledPluginNotes } from '../../../../src/change/up/unbundled-plugins.ts';
 import { upPlan } from '../../../../src/change/up/up-plan.ts';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
@@ -46,7 +47,7 @@ describe('a missing CNI plugin for secondary networks', () => {
     await cache('loopback', 'bundle');
     expect(await stepIds()).toEqual([]);
     expect(await stepIds(bundleWith('loopback'))).toEqual([]);
-    expect(unbundledPluginNotes(await nodesWithUnbundledPlugins(silentContext(), cluster))).toMatchObject([
+    expect(unbundledPluginNotes(await nodesWithUnbundledPlugins(silentContext(), cluster)).map(noteOf)).toMatchObject([
       { text: expect.stringMatching(/^w1: .*new bundle/) },
     ]);
   });

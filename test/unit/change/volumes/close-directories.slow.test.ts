@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { closeDirectorySteps } from '../../../../src/change/volumes/close-directories.ts';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
 import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import {
   configuredPaths,
@@ -35,7 +36,9 @@ async function up(custom: readonly string[], volumes: readonly string[]): Promis
   });
   for (const step of closeDirectorySteps(await observe(), makeMachine({ name: 'w1' })))
     await step.run(ctx, { fleet: { machine: () => node.machine } } as never);
-  return openVolumeNotes(await observe()).map(({ text }) => text);
+  return openVolumeNotes(await observe())
+    .map(noteOf)
+    .map(({ text }) => text);
 }
 
 describe.runIf(canChroot())('the directory of local volumes', () => {

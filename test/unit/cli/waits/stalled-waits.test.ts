@@ -130,7 +130,7 @@ describe('a wait', () => {
 
 describe('the cause of a stalled wait', () => {
   const situation = (id: Situation['id'], machine?: string): Situation => {
-    return { id, machine, title: `${id} ${machine}`, found: [], explains: [], kind: 'repair', command: 'x', does: '' };
+    return { id, machine, title: `${id} ${machine}`, found: [], kind: 'repair', command: 'x', does: '' };
   };
   const situations = [situation('machine-down', 'w1'), situation('node-broken', 'w10')];
 

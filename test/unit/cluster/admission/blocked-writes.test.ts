@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { type BlockedWrite, findBlockedWrites } from '../../../../src/cluster/admission/blocked-writes.ts';
 import { electionWrites, podWrites } from '../../../../src/cluster/admission/vital-writes.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../../src/diagnosis/situations.ts';
 import { type ApiAnswer, HANG_UP, startApi } from '../../../helpers/api/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';

@@ -4,7 +4,9 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { inspectFreshness } from '../../../../src/cluster/current/inspect.ts';
 import { parseIpvs } from '../../../../src/cluster/current/proxy-rules.ts';
-import { nodesCurrent, staleNodes } from '../../../../src/cluster/health/current.ts';
+import { resultOf } from '../../../../src/cluster/findings/condition.ts';
+import { isSituation } from '../../../../src/cluster/findings/views.ts';
+import { nodesCurrent } from '../../../../src/cluster/health/current.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
 import type { Observation } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -55,8 +57,11 @@ async function verdict({ reads, api = before, secondsLater = 100, apiStartedSeco
     ...observed,
     inspection: { freshness: await inspectFreshness(silentContext(), fleet, observed, kube) },
   };
-  const { state, detail } = nodesCurrent.check(spec, seen);
-  const findings = staleNodes(spec, seen).flatMap(({ title, found, command }) => [title, ...found, command]);
+  const { state, detail } = resultOf(nodesCurrent, spec, seen);
+  const findings = nodesCurrent
+    .find(spec, seen)
+    .filter(isSituation)
+    .flatMap(({ title, found, command }) => [title, ...found, command]);
   return [state, ...(findings.length > 0 ? findings : [detail])].join('\n');
 }
 

@@ -6,7 +6,7 @@ import { chosenSide, recoveryOf } from '../../../../src/change/recovery/recover-
 import { PHASES } from '../../../../src/change/up/phases.ts';
 import { findSplitSides, splitSides } from '../../../../src/cluster/etcd/split.ts';
 import type { SplitSide } from '../../../../src/cluster/etcd/types.ts';
-import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../../src/diagnosis/situations.ts';
 import { controlPlanes } from '../../../../src/spec/types.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';

@@ -8,7 +8,9 @@ import { checkQuorumGate } from '../../../../src/change/engine/gate.ts';
 import { failoverRefusal } from '../../../../src/change/engine/gate-failover.ts';
 import { PROBE_PATHS_SCRIPT, probeFailoverPaths } from '../../../../src/cluster/failover/probe.ts';
 import { toleranceOf } from '../../../../src/cluster/failover/tolerance.ts';
-import { blockedFailoverPaths, failoverWorks } from '../../../../src/cluster/health/endpoint/failover.ts';
+import { resultOf } from '../../../../src/cluster/findings/condition.ts';
+import { isSituation } from '../../../../src/cluster/findings/views.ts';
+import { failoverWorks } from '../../../../src/cluster/health/endpoint/failover.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { buildClusterState } from '../../../../src/dashboard/monitor/compose.ts';
 import { verdictOf } from '../../../../src/dashboard/ui/model/verdict.ts';
@@ -75,7 +77,9 @@ describe('a blocked path', () => {
       one.name,
       one.name === 'cp1' ? { ...one, facts: undefined } : one,
     ]);
-    expect(blockedFailoverPaths(STACKED, { ...seen, machines: Object.fromEntries(machines) })).toMatchObject([
+    expect(
+      failoverWorks.find(STACKED, { ...seen, machines: Object.fromEntries(machines) }).filter(isSituation),
+    ).toMatchObject([
       {
         title: 'TCP port 2380 is blocked between cp1 and cp2 and cp3',
         command: 'quorate machine exec cp2,cp3 -- nft list ruleset',
@@ -104,7 +108,7 @@ describe('a blocked path', () => {
     expect(state.status.warnings.map(({ id }) => id)).toContain('failover');
     expect(state.situations.map(({ id }) => id)).toContain('node-cut-off');
     expect(verdictOf(state).headline).toBe(risks.length > 0 ? 'Survives no failure' : 'Survives 1 more failure');
-    expect(failoverWorks.check(spec, await probed(spec, NONE)).state).toBe('ok');
+    expect(resultOf(failoverWorks, spec, await probed(spec, NONE)).state).toBe('ok');
   });
 
   it('costs five members one of their two failures', async () => {
@@ -140,7 +144,7 @@ describe('a blocked path', () => {
 
 it('probes that fail are no proof, unless the other end has one', async () => {
   const seen = await probed(NO_BALANCER, NONE, undefined, /cp[23]/);
-  expect(failoverWorks.check(NO_BALANCER, seen)).toEqual({
+  expect(resultOf(failoverWorks, NO_BALANCER, seen)).toEqual({
     state: 'unknown',
     detail: 'cannot probe the paths from cp2, cp3',
   });
@@ -164,7 +168,7 @@ describe('keepalived in FAULT', () => {
   it.each([FAULT, { lacksVrrpSocket: true } as const])('is no standby: %j', async (facts) => {
     const seen = await probed(STACKED, NONE, withFacts(/cp[23]/, facts));
     expect([risksOf(STACKED, seen), refused(STACKED, seen)]).toEqual([['cp1 endpoint'], ['cp1']]);
-    expect(failoverWorks.check(STACKED, seen).detail).toContain('keepalived on cp3 is in the FAULT state');
+    expect(resultOf(failoverWorks, STACKED, seen).detail).toContain('keepalived on cp3 is in the FAULT state');
     expect(buildClusterState(STACKED, seen).situations.map(({ machine }) => machine)).toEqual(['cp2', 'cp3']);
   });
 
@@ -181,7 +185,7 @@ describe('keepalived in FAULT', () => {
 
   it('does not count for a former virtual IP', async () => {
     const seen = await probed(STACKED, NONE, withFacts(/cp/, { vrrpStates: { '10.88.0.9': 'FAULT' } }));
-    expect(failoverWorks.check(STACKED, seen).state).toBe('ok');
+    expect(resultOf(failoverWorks, STACKED, seen).state).toBe('ok');
   });
 });
 
@@ -201,7 +205,7 @@ it.each<[string, ClusterSpec, Partial<MachineFacts>]>([
   ['etcd2 api', EXTERNAL_ETCD, oneMember],
 ])('a single point by design (%s) is named, and fails neither health nor a reboot', async (risk, spec, facts) => {
   const seen = await probed(spec, NONE, withFacts(/cp/, facts));
-  expect([risksOf(spec, seen), failoverWorks.check(spec, seen).state, refused(spec, seen)]).toEqual([
+  expect([risksOf(spec, seen), resultOf(failoverWorks, spec, seen).state, refused(spec, seen)]).toEqual([
     [risk],
     'not-applicable',
     [],

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { evaluate } from '../../../../src/cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
-import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../../src/diagnosis/situations.ts';
 import { rootDisk } from '../../../helpers/machines/disks.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';

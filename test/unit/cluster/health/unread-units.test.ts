@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { resultOf } from '../../../../src/cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { ownersUnits } from '../../../../src/cluster/health/owners-parts.ts';
 import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
@@ -8,7 +9,7 @@ import { makeSpec } from '../../../helpers/spec/spec.ts';
 const units = (state: string) => ({ 'kubelet.service': { active: false, enabled: false, activeSinceMs: 0, state } });
 
 it.each([
-  ['failed', { state: 'failed', detail: 'kubelet is failed on w1', problems: [{ machines: ['w1'] }] }],
+  ['failed', { state: 'failed', detail: 'kubelet is failed on w1' }],
   ['unknown', { state: 'unknown', detail: 'not checked on w1' }],
 ])('the check of services, with a kubelet whose state is %s', async (state, result) => {
   const spec = makeSpec();
@@ -17,7 +18,7 @@ it.each([
   const facts = { ...known, units: { ...known.units, ...units(state) } };
   const machines = { ...healthy.machines, w1: { name: 'w1', state: 'running' as const, facts } };
   const services = HEALTH_CONDITIONS.find(({ id }) => id === 'services');
-  expect(services?.check(spec, { ...healthy, machines })).toMatchObject(result);
+  expect(resultOf(services ?? expect.fail(), spec, { ...healthy, machines })).toMatchObject(result);
 });
 
 it.each([

@@ -2,8 +2,7 @@
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { evaluate } from '../../../../src/cluster/findings/condition.ts';
-import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
-import { healthNotes } from '../../../../src/cluster/health/notes.ts';
+import { HEALTH_CONDITIONS, healthNotes } from '../../../../src/cluster/health/health.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
 import { inspectCluster } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
@@ -78,8 +77,8 @@ it('checks fail when the API refuses lists', async () => {
   ]);
   expect(healthNotes(spec, observed)).toMatchObject([
     { text: expect.stringMatching(/^cannot check APIServices: /) },
-    { id: 'objects-unchecked' },
     { id: 'admission-unchecked' },
+    { id: 'objects-unchecked' },
   ]);
 });
 

@@ -1,11 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
-import { backupsRecent } from '../../../../src/cluster/health/health.ts';
-import { jobNotes, removedBackupNotes } from '../../../../src/cluster/health/machines/jobs.ts';
+import { resultOf } from '../../../../src/cluster/findings/condition.ts';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
+import { backupsRecent, removedBackupNotes } from '../../../../src/cluster/health/machines/backups.ts';
+import { jobNotes } from '../../../../src/cluster/health/machines/jobs.ts';
 import { clusterBackups } from '../../../../src/cluster/machines/backup-attempts.ts';
 import { statusReport } from '../../../../src/cluster/status/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
-import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../../src/diagnosis/situations.ts';
 import type { BackupState, MachineFacts, RehearsalState } from '../../../../src/node/facts/facts.ts';
 import { BACKUP_SERVICE } from '../../../../src/node/jobs/backup-units.ts';
 import { RECIPIENTS_PATH } from '../../../../src/node/paths.ts';
@@ -117,13 +119,13 @@ describe('backups of a cluster', () => {
     ],
     ['a backup could not start', () => ({ cp3: { unit: 'failed' } }), 'failed', /^cp3: quorate-backup.service failed/],
   ])('%s', (_what, words, wanted, detail) => {
-    const { state, detail: said } = backupsRecent.check(spec, told(words()));
+    const { state, detail: said } = resultOf(backupsRecent, spec, told(words()));
     expect([state, said]).toEqual([wanted, expect.stringMatching(detail)]);
   });
 
   it('count as too old sooner when the schedule runs every few minutes', () => {
     const often = { ...spec, etcd: { ...spec.etcd, snapshots: { ...spec.etcd.snapshots, schedule: '*/5 * * * *' } } };
-    expect(backupsRecent.check(often, told({ cp1: { backup: made(5), age: 99 } })).state).toBe('failed');
+    expect(resultOf(backupsRecent, often, told({ cp1: { backup: made(5), age: 99 } })).state).toBe('failed');
   });
 
   it('are one section of the status, with what failed and the newest rehearsal', async () => {
@@ -170,7 +172,7 @@ describe('backups of a cluster', () => {
 
     it('are unknown, not missing', () => {
       const observed = withoutCp1(told({ cp2: { age: 99 } }));
-      expect(backupsRecent.check(spec, observed)).toMatchObject({ state: 'unknown', detail: 'not checked on cp1' });
+      expect(resultOf(backupsRecent, spec, observed)).toMatchObject({ state: 'unknown', detail: 'not checked on cp1' });
       expect(section(observed)).toMatch(/^ +unknown: cp1 cannot be read/);
     });
 
@@ -229,12 +231,12 @@ describe('a job that has not succeeded', () => {
     ],
   ])('fails health if it is a backup that %s', (_what, cp2, detail, isAwaited) => {
     const observed = told({ cp2: cp2() });
-    expect(backupsRecent.check(spec, observed)).toMatchObject({ state: 'failed', detail });
+    expect(resultOf(backupsRecent, spec, observed)).toMatchObject({ state: 'failed', detail });
     expect(backupsRecent.isRetried?.(spec, observed)).toBe(isAwaited);
   });
 
   it('is a note if it is a defragmentation', () => {
-    expect(jobNotes(told({ cp3: { jobs: { 'defragment-etcd': { attempts: 6 } } } }))).toMatchObject([
+    expect(jobNotes(told({ cp3: { jobs: { 'defragment-etcd': { attempts: 6 } } } })).map(noteOf)).toMatchObject([
       {
         text: 'cp3: quorate-defragment-etcd.service failed or was postponed (no more retries after 6 attempts)',
         fix: expect.stringContaining('journalctl'),
@@ -245,7 +247,7 @@ describe('a job that has not succeeded', () => {
 
 it('backups that were removed for lack of space are a note, until they would have expired', () => {
   const notes = (hours: number) =>
-    removedBackupNotes(spec, told({ cp2: { backup: { ...made(1), removedUpTo: hoursAgo(hours) } } }));
+    removedBackupNotes(spec, told({ cp2: { backup: { ...made(1), removedUpTo: hoursAgo(hours) } } })).map(noteOf);
   expect(notes(7 * 24 - 1)).toMatchObject([{ text: expect.stringMatching(/^cp2 was short of disk space.* of 7d/) }]);
   expect(notes(7 * 24 + 1)).toEqual([]);
 });

@@ -1,7 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { refuseLostIsolation } from '../../../../src/backup/objects/side-effects.ts';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
-import { policyNotes } from '../../../../src/cluster/findings/notes.ts';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
+import { policyNotes } from '../../../../src/cluster/health/network/policies.ts';
 import { readUnenforcedPolicies } from '../../../../src/cluster/network/unenforced-policies.ts';
 import { statusReport } from '../../../../src/cluster/status/status.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -79,7 +80,7 @@ describe('the status of a cluster with such policies', () => {
   it('counts namespaces beyond the third', async () => {
     const observed = await healthyCluster(spec);
     const unenforcedPolicies = { a: 1, b: 1, c: 1, d: 1, e: 1 };
-    const [note] = policyNotes({ ...observed, inspection: { unenforcedPolicies } });
+    const [note] = policyNotes({ ...observed, inspection: { unenforcedPolicies } }).map(noteOf);
     expect(note?.text).toMatch(/: 5 in a, b, c and 2 more namespaces$/);
   });
 });

@@ -1,9 +1,16 @@
 import { expect, it } from 'vitest';
-import type { Note } from '../../../../src/cluster/findings/notes.ts';
+import type { Note } from '../../../../src/cluster/findings/views.ts';
 import { withStrandedVolumes } from '../../../../src/cluster/volumes/stranded-volumes.ts';
 import { wikiApi } from '../../../helpers/api/wiki-volume.ts';
 
-const DOWN: Note = { id: 'node-down', machine: 'w1', text: 'w1 is down', fix: 'quorate node fence w1', more: '' };
+const DOWN: Note = {
+  id: 'node-down',
+  severity: 'risk',
+  machine: 'w1',
+  text: 'w1 is down',
+  fix: 'quorate node fence w1',
+  more: '',
+};
 
 it.each([
   ['before the eviction', ['w1']],

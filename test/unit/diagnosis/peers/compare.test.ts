@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { noteOf } from '../../../../src/cluster/findings/views.ts';
 import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { sharing } from '../../../../src/core/sharing.ts';
@@ -128,7 +129,7 @@ it('reads each machine once, notes a hazard, and warns of what is unreadable', a
   const emit = vi.fn();
   const notes = await sharing({ ...silentContext(), emit }, async (ctx) => {
     await compareWithPeers(ctx, fleet, observed, [{ machine: suspect, text: '', isNetwork: false }], rest);
-    return hazardNotes(ctx, fleet, observed, rest);
+    return hazardNotes(ctx, fleet, observed, rest).then((all) => all.map(noteOf));
   });
   expect(answer).toHaveBeenCalledTimes(5);
   expect(notes).toMatchObject([

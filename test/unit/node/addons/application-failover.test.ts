@@ -1,7 +1,7 @@
 // applicationFailover: what it changes, what it leaves alone, and who follows its timings.
 import { describe, expect, it } from 'vitest';
 import { keptTimings } from '../../../../src/change/up/node-timings.ts';
-import { healthNotes } from '../../../../src/cluster/health/notes.ts';
+import { healthNotes } from '../../../../src/cluster/health/health.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
 import { limitsFor } from '../../../../src/drills/judging/expectations.ts';
 import { WORKER_SCENARIOS } from '../../../../src/drills/scenarios/workers.ts';

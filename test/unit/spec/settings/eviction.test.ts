@@ -1,7 +1,8 @@
 // The rules for evictions as plans, health and `assess` see them. test/assess/eviction.test.ts shows their effect.
 import { describe, expect, it } from 'vitest';
+import { resultOf } from '../../../../src/cluster/findings/condition.ts';
+import { drift } from '../../../../src/cluster/health/drift.ts';
 import { objectsPresent } from '../../../../src/cluster/health/objects.ts';
-import { drift } from '../../../../src/diagnosis/rules/workload-situations.ts';
 import { labSpec } from '../../../../src/lab/scene.ts';
 import { monitoringObjects } from '../../../../src/node/addons/monitoring/index.ts';
 import { recordAfterChange, recordBeforeChange } from '../../../../src/node/cluster-record.ts';
@@ -63,7 +64,7 @@ describe('a running cluster', () => {
 
   it('is healthy without the rules, and gets them without a drain', async () => {
     const seen = await healthyCluster(older);
-    expect([objectsPresent.check(spec, seen).state, drift(spec, seen)]).toEqual(['ok', []]);
+    expect([resultOf(objectsPresent, spec, seen).state, drift(spec, seen)]).toEqual(['ok', []]);
     const plan = JSON.stringify(planned(spec, seen));
     for (const part of [EXCLUDE_DISRUPTION, 'ValidatingAdmissionPolicy', 'kube-controller-manager'])
       expect(plan).toContain(part);

@@ -4,8 +4,8 @@ import { CA_TTL_MS } from '../../../../pki/certificate.ts';
 import { CA_WARNING_DAYS } from '../../../../pki/chain.ts';
 import { CA_FIELDS, CA_NAMES } from '../../../../pki/names.ts';
 import { RENEW_BELOW_DAYS } from '../../../../pki/problems.ts';
-import { cronPeriodMs } from '../../../../spec/settings/cron.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
+import { maxBackupAgeMs } from '../../../thresholds.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
 import { alert } from './alert.ts';
@@ -19,11 +19,11 @@ const REHEARSAL_DAYS = 90;
 
 /** A schedule such as 29 February has no period, and no alert for a missing backup. */
 export function maintenanceRules(spec: ClusterSpec): readonly AlertRule[] {
-  const periodMs = cronPeriodMs(spec.etcd.snapshots.schedule);
+  const maxAgeMs = maxBackupAgeMs(spec);
   return [
     ...certificateRules(),
     ...(spec.pki === undefined ? [] : [caEndsSoon()]),
-    ...(Number.isFinite(periodMs) ? [backupMissing((2 * periodMs) / 1000)] : []),
+    ...(Number.isFinite(maxAgeMs) ? [backupMissing(maxAgeMs / 1000)] : []),
     backupFailed(),
     ...rehearsalRules(spec),
   ];

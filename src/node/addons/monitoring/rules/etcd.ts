@@ -2,6 +2,7 @@
 
 import { type ClusterSpec, etcdMachines } from '../../../../spec/types.ts';
 import { failureTolerance, quorum } from '../../../../spec/voters.ts';
+import { NEAR } from '../../../thresholds.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
 import { alert, countOrZero, downTargets, machineListTemplate } from './alert.ts';
@@ -11,9 +12,6 @@ const ETCD = `{job="${JOBS.etcd}"}`;
 const HAS_LEADER = `etcd_server_has_leader${ETCD}`;
 const SIZE = `etcd_mvcc_db_total_size_in_bytes${ETCD}`;
 const QUOTA = `etcd_server_quota_backend_bytes${ETCD}`;
-/** At 100 % etcd refuses writes. */
-const FULL = 0.8;
-
 export function etcdRules(spec: ClusterSpec): readonly AlertRule[] {
   const voters = etcdMachines(spec).length;
   return [...quorumRules(voters), ...memberRules(voters), ...(voters > 1 ? [databasesDiffer()] : []), ...spaceRules()];
@@ -112,7 +110,7 @@ function spaceRules(): readonly AlertRule[] {
     alert('EtcdDatabaseNearlyFull', {
       severity: 'warning',
       for: '5m',
-      expr: `${SIZE} / ${QUOTA} > ${FULL}`,
+      expr: `${SIZE} / ${QUOTA} > ${NEAR.etcdQuota}`,
       summary: 'The etcd database on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota',
       description:
         'At 100 % the cluster accepts no changes. Start with: quorate etcd status, which shows how much of the file is in use.',
@@ -121,7 +119,7 @@ function spaceRules(): readonly AlertRule[] {
     alert('EtcdDatabaseGrows', {
       severity: 'warning',
       for: '10m',
-      expr: `predict_linear(${SIZE}[4h], 4 * 3600) > ${QUOTA} and ${SIZE} / ${QUOTA} <= ${FULL}`,
+      expr: `predict_linear(${SIZE}[4h], 4 * 3600) > ${QUOTA} and ${SIZE} / ${QUOTA} <= ${NEAR.etcdQuota}`,
       summary: 'The etcd database on {{ $labels.instance }} will reach its quota within four hours',
       description: 'A client keeps creating objects, such as Events. Check which kind of object is the most frequent.',
       runbook: 'etcd-nospace',

@@ -1,5 +1,6 @@
 // Alerts about limits that all replicas reach together, because they hold the same data or serve the same clients.
 import { type ClusterSpec, loadBalancers } from '../../../../spec/types.ts';
+import { NEAR } from '../../../thresholds.ts';
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
 import { alert } from './alert.ts';
@@ -25,8 +26,7 @@ function memoryRule(): AlertRule {
   return alert('ControlPlaneMemoryHigh', {
     severity: 'warning',
     for: '10m',
-    // Lower than for etcd: the API servers that are left take over the clients of one that fails.
-    expr: `max by (instance, job) (${goMemoryShare(`{job=~"${jobs}"}`)}) > 0.7`,
+    expr: `max by (instance, job) (${goMemoryShare(`{job=~"${jobs}"}`)}) > ${NEAR.goMemory}`,
     summary: '{{ $labels.job }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit',
     description:
       'All replicas hold the same objects, so the kernel can kill them together. Start with: quorate diagnose.',
@@ -39,7 +39,7 @@ function connectionsRule(): AlertRule {
   return alert('LoadBalancerConnectionsHigh', {
     severity: 'warning',
     for: '5m',
-    expr: `max by (instance) (haproxy_process_current_connections${job} / haproxy_process_max_connections${job}) > 0.8`,
+    expr: `max by (instance) (haproxy_process_current_connections${job} / haproxy_process_max_connections${job}) > ${NEAR.connections}`,
     summary: 'HAProxy on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections',
     description: 'At the limit, new clients of the API time out. Start with: quorate diagnose.',
     runbook: RUNBOOK,
@@ -47,12 +47,13 @@ function connectionsRule(): AlertRule {
 }
 
 function serviceAddressesRule(): AlertRule {
-  const ips = (which: string) =>
-    `max by (cidr) (kube_apiserver_clusterip_allocator_${which}_ips{job="${JOBS.apiServer}"})`;
+  const ips = (which: string) => `kube_apiserver_clusterip_allocator_${which}_ips{job="${JOBS.apiServer}"}`;
+  // A server updates its figures only when it allocates an address itself, so only its own two add up to the range.
+  const size = `max by (cidr) (${ips('allocated')} + ${ips('available')})`;
   return alert('ServiceAddressesLow', {
     severity: 'warning',
     for: '10m',
-    expr: `sum(${ips('allocated')}) / sum(${ips('allocated')} + ${ips('available')}) > 0.85`,
+    expr: `sum(max by (cidr) (${ips('allocated')})) / sum(${size}) > ${NEAR.serviceAddresses}`,
     summary: '{{ $value | humanizePercentage }} of the Service addresses are taken',
     description: 'When none is left, Services cannot be created. Delete some, or add a ServiceCIDR.',
     runbook: RUNBOOK,

@@ -2,6 +2,7 @@
 import { nodeLossOf, secondsToEviction } from '../../../../spec/settings/node-timings.ts';
 import type { ClusterSpec } from '../../../../spec/types.ts';
 import { ETCD_DATA_DIR } from '../../../paths.ts';
+import { MAX_CLOCK_SKEW_MS, MIN_FREE } from '../../../thresholds.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import type { AlertRule, RecordingRule } from '../rules.ts';
 import { alert } from './alert.ts';
@@ -25,9 +26,6 @@ export const MACHINE_UP = 'instance:up:max';
 export const UNLESS_MACHINE_DOWN = `unless on (instance) ${MACHINE_UP} == 0`;
 
 const IS_CONTROL_PLANE = `on (instance) up{job="${JOBS.apiServer}"}`;
-
-/** Same limit as in cluster/health/health.ts: half of the skew at which etcd warns. */
-const MAX_SKEW_SECONDS = 0.5;
 
 export function machineRules(spec: ClusterSpec): readonly (AlertRule | RecordingRule)[] {
   return [
@@ -82,7 +80,7 @@ function worn(): readonly AlertRule[] {
     alert('EtcdDiskNearlyFull', {
       severity: 'warning',
       for: '5m',
-      expr: `(${free.join(' or ')}) < 0.1 and on (instance) up{job="${JOBS.etcd}"}`,
+      expr: `(${free.join(' or ')}) < ${MIN_FREE.space} and on (instance) up{job="${JOBS.etcd}"}`,
       summary: 'The etcd disk on {{ $labels.instance }} has only {{ $value | humanizePercentage }} free space',
       description:
         'An etcd member that cannot write exits, and does not start until there is space. Check df and du on the machine: images, logs and backups take the most.',
@@ -101,7 +99,7 @@ function worn(): readonly AlertRule[] {
       severity: 'warning',
       for: '5m',
       // Compared with the median: a wrong clock of Prometheus' own machine must not blame all others.
-      expr: `abs(${ahead} - on () group_left () quantile(0.5, ${ahead})) > ${MAX_SKEW_SECONDS}`,
+      expr: `abs(${ahead} - on () group_left () quantile(0.5, ${ahead})) > ${MAX_CLOCK_SKEW_MS / 1000}`,
       summary: 'The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off',
       description:
         'New certificates and tokens may be refused there. Start with: timedatectl on the machine. Its time service is not running, or cannot reach an NTP server.',

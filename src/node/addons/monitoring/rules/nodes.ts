@@ -1,4 +1,6 @@
 // Alerts about machines that are up, and are not ready or short of disk or memory.
+
+import { MIN_FREE, NEAR } from '../../../thresholds.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
 import { alert } from './alert.ts';
@@ -33,7 +35,7 @@ export function nodeRules(): readonly AlertRule[] {
     alert('MachineDiskNearlyFull', {
       severity: 'warning',
       for: '5m',
-      expr: `${free('avail_bytes', 'size_bytes')} < 0.1 or ${free('files_free', 'files')} < 0.05`,
+      expr: `${free('avail_bytes', 'size_bytes')} < ${MIN_FREE.space} or ${free('files_free', 'files')} < ${MIN_FREE.inodes}`,
       summary:
         'A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its space or inodes free',
       description: 'Images, logs and local volumes need it. Start with: quorate diagnose.',
@@ -42,7 +44,7 @@ export function nodeRules(): readonly AlertRule[] {
     alert('MachineMemoryLow', {
       severity: 'warning',
       for: '10m',
-      expr: `min by (instance) (node_memory_MemAvailable_bytes{${NODE}} / node_memory_MemTotal_bytes{${NODE}}) < 0.1`,
+      expr: `min by (instance) (node_memory_MemAvailable_bytes{${NODE}} / node_memory_MemTotal_bytes{${NODE}}) < ${(1 - NEAR.machineMemory).toPrecision(1)}`,
       summary: 'Machine {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its memory available',
       description:
         'The kubelet will evict pods, or the kernel will kill processes. Start with: quorate kubectl top pods -A --sort-by memory.',
@@ -51,7 +53,7 @@ export function nodeRules(): readonly AlertRule[] {
     alert('ConntrackTableNearlyFull', {
       severity: 'warning',
       for: '5m',
-      expr: `max by (instance) (node_nf_conntrack_entries{${NODE}} / (node_nf_conntrack_entries_limit{${NODE}} > 0)) > 0.8`,
+      expr: `max by (instance) (node_nf_conntrack_entries{${NODE}} / (node_nf_conntrack_entries_limit{${NODE}} > 0)) > ${NEAR.conntrack}`,
       summary: 'The conntrack table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full',
       description:
         'When the table is full, the kernel drops new connections. Raise net.netfilter.nf_conntrack_max on the machine.',

@@ -6,7 +6,7 @@ import { networkChanges } from '../../../../../src/change/engine/guards/network.
 import { parseFlow } from '../../../../../src/cluster/cilium/hubble/flow.ts';
 import { evaluate } from '../../../../../src/cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../../src/cluster/health/health.ts';
-import { situationsOf } from '../../../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../../../src/diagnosis/situations.ts';
 import { isPortUsed } from '../../../../../src/doctor/machines/connections.ts';
 import { inspectionRequests } from '../../../../../src/doctor/machines/index.ts';
 import { readRecord, recordAfterChange, recordObject } from '../../../../../src/node/cluster-record.ts';

@@ -8,6 +8,7 @@ import { networkChanges } from '../../../../../src/change/engine/guards/network.
 import { createCaFile, observeCaFile, readMeshCertificates } from '../../../../../src/cluster/cilium/mesh/ca.ts';
 import { meshNotes } from '../../../../../src/cluster/cilium/mesh/notes.ts';
 import { peerStatus } from '../../../../../src/cluster/cilium/mesh/peers.ts';
+import { noteOf } from '../../../../../src/cluster/findings/views.ts';
 import { createCa, loadCa } from '../../../../../src/pki/certificate.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../../../src/spec/types.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
@@ -76,8 +77,10 @@ describe("the mesh's CA", () => {
   it('renews certificates for an operator without the file', async () => {
     await up();
     rmSync(caFile);
-    expect([await up(270), meshNotes(spec, await observe(270))]).toEqual([[], []]);
-    expect(meshNotes(spec, await observe(280))).toMatchObject([{ id: 'mesh-certificates', fix: 'quorate up' }]);
+    expect([await up(270), meshNotes(spec, await observe(270)).map(noteOf)]).toEqual([[], []]);
+    expect(meshNotes(spec, await observe(280)).map(noteOf)).toMatchObject([
+      { id: 'mesh-certificates', fix: 'quorate up' },
+    ]);
     expect([await up(280), await up(), readdirSync(DIR)]).toEqual([['mesh-leaves'], [], []]);
   });
 
@@ -86,7 +89,9 @@ describe("the mesh's CA", () => {
     rmSync(caFile);
     await createCaFile(caFile);
     expect(await up()).toEqual([]);
-    expect(meshNotes(spec, await observe())).toMatchObject([{ text: expect.stringContaining('holds another CA') }]);
+    expect(meshNotes(spec, await observe()).map(noteOf)).toMatchObject([
+      { text: expect.stringContaining('holds another CA') },
+    ]);
     secrets.delete('clustermesh-ca');
     expect([await up(0, 1), await up(), await up()]).toEqual([['mesh-ca'], ['mesh-leaves'], []]);
   });
@@ -95,7 +100,9 @@ describe("the mesh's CA", () => {
     await up();
     writeFileSync(caFile, '');
     expect(await up()).toEqual([]);
-    expect(meshNotes(spec, await observe())).toMatchObject([{ text: expect.stringContaining('cannot use') }]);
+    expect(meshNotes(spec, await observe()).map(noteOf)).toMatchObject([
+      { text: expect.stringContaining('cannot use') },
+    ]);
   });
 
   it('is refused if it is unusable or exposed', async () => {
@@ -146,5 +153,7 @@ it.each([
 ])('a peer is %s', (state, reports) => {
   const peer = peerStatus(WEST, reports);
   expect(peer.state).toBe(state);
-  expect(meshNotes(spec, { ...healthy, inspection: { peers: [peer] } })).toHaveLength(state === 'connected' ? 0 : 1);
+  expect(meshNotes(spec, { ...healthy, inspection: { peers: [peer] } }).map(noteOf)).toHaveLength(
+    state === 'connected' ? 0 : 1,
+  );
 });

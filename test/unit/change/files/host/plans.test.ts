@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../../src/change/files/node-groups.ts';
 import { writtenCopyPath } from '../../../../../src/change/files/written.ts';
 import { machineChange, requiresDrain } from '../../../../../src/change/own/machine-change.ts';
+import { noteOf } from '../../../../../src/cluster/findings/views.ts';
 import { readHostFiles } from '../../../../../src/cluster/named-files/host-files.ts';
 import { unreadHostFiles } from '../../../../../src/cluster/named-files/notes.ts';
 import { defaultRuntimePrograms } from '../../../../../src/node/containerd/containerd.ts';
@@ -92,7 +93,9 @@ describe('without the source of a file', () => {
     const [step] = await stepsOn('w1', settings, withCopy);
     expect(step?.details).toEqual(['/etc/a: not present yet (from the copy on w2)']);
     const spec = { ...plain, ...settings };
-    expect(unreadHostFiles(spec, await readHostFiles(spec))[0]?.text).toContain('cannot read /nonexistent/a');
+    expect(unreadHostFiles(spec, await readHostFiles(spec)).map(noteOf)[0]?.text).toContain(
+      'cannot read /nonexistent/a',
+    );
   });
 
   it('copies that differ are refused', async () => {

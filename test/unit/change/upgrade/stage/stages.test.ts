@@ -8,6 +8,7 @@ import { stageBack, stageForward } from '../../../../../src/change/upgrade/stage
 import { recordStage } from '../../../../../src/change/upgrade/stage/record.ts';
 import { workerChoice } from '../../../../../src/cli/commands/upgrade.ts';
 import { stageNotes } from '../../../../../src/cluster/findings/upgrade-stage.ts';
+import { noteOf } from '../../../../../src/cluster/findings/views.ts';
 import type { ObservedMachine } from '../../../../../src/cluster/observed.ts';
 import {
   type ClusterRecord,
@@ -162,7 +163,9 @@ describe('between the stages', () => {
 
   it('the note has the next command, but not as a fix', () => {
     const text = `w2 stays at ${OLD}; to finish the upgrade: quorate upgrade --to ${NEW}`;
-    expect(stageNotes(staged)).toEqual([{ id: 'upgrade-staged', text, more: expect.any(String) }]);
-    expect(stageNotes(after)).toEqual([]);
+    expect(stageNotes(staged).map(noteOf)).toEqual([
+      { id: 'upgrade-staged', severity: 'note', text, more: expect.any(String) },
+    ]);
+    expect(stageNotes(after).map(noteOf)).toEqual([]);
   });
 });

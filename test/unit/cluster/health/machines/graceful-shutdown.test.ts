@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { noteOf } from '../../../../../src/cluster/findings/views.ts';
 import { shutdownNotes } from '../../../../../src/cluster/health/machines/graceful-shutdown.ts';
 import { parseNextBoot } from '../../../../../src/cluster/machines/next-boot.ts';
 import { healthyCluster } from '../../../../helpers/observed.ts';
@@ -15,7 +16,11 @@ it.each([
 ])('compares a delay of %i microseconds with the settings %j', (delay, kubelet, texts) => {
   const boot = parseNextBoot(`boot\tinhibited\t${delay}\nboot\tcomplete`);
   const machines = { ...healthy.machines, w1: { name: 'w1', state: 'running', boot } as const };
-  expect(shutdownNotes({ ...spec, kubelet }, { ...healthy, machines }).map(({ text }) => text)).toEqual(texts);
+  expect(
+    shutdownNotes({ ...spec, kubelet }, { ...healthy, machines })
+      .map(noteOf)
+      .map(({ text }) => text),
+  ).toEqual(texts);
 });
 
 it.each([
@@ -25,5 +30,5 @@ it.each([
   const earlier = await healthyCluster({ ...spec, kubelet: { shutdownGracePeriod: '70s' } });
   const boot = parseNextBoot(`boot\tinhibited\t${seconds * 1_000_000}\nboot\tcomplete`);
   const w1 = { name: 'w1', state: 'running', facts: earlier.machines.w1?.facts, boot } as const;
-  expect(shutdownNotes(spec, { ...healthy, machines: { ...healthy.machines, w1 } })).toHaveLength(notes);
+  expect(shutdownNotes(spec, { ...healthy, machines: { ...healthy.machines, w1 } }).map(noteOf)).toHaveLength(notes);
 });

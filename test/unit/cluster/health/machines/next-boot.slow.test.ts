@@ -1,8 +1,8 @@
 // The real script reads a machine in a temporary directory, and the commands of the notes run there.
 import { symlinkSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { healthNotes } from '../../../../../src/cluster/health/health.ts';
 import { type BootRiskInput, bootRisks } from '../../../../../src/cluster/health/machines/next-boot.ts';
-import { healthNotes } from '../../../../../src/cluster/health/notes.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from '../../../../../src/cluster/machines/next-boot.ts';
 import { silentContext } from '../../../../../src/core/context.ts';
 import type { MachineFacts } from '../../../../../src/node/facts/facts.ts';

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
+import { resultOf } from '../../../../../src/cluster/findings/condition.ts';
 import { addressesUnique } from '../../../../../src/cluster/health/network/address-conflicts.ts';
 import askByArp from '../../../../../src/cluster/network/ask-by-arp.pl';
 import { fixedAddresses, sharedAddresses } from '../../../../../src/cluster/observe/address-owners.ts';
 import { shellQuote } from '../../../../../src/core/text.ts';
-import { situationsOf } from '../../../../../src/diagnosis/rules/situations.ts';
+import { situationsOf } from '../../../../../src/diagnosis/situations.ts';
 import { unexplainedProblems } from '../../../../../src/diagnosis/unexplained.ts';
 import { inNamespaces } from '../../../../helpers/machines/namespaces.ts';
 import { healthyCluster, type Seen } from '../../../../helpers/observed.ts';
@@ -57,7 +58,7 @@ it.each([
   [CP1, 'the address of cp1'],
 ])('another device at %s is named', (address, what) => {
   const seen = answering({ [address]: ['a', '02:00:00:00:00:09'] });
-  expect(addressesUnique.check(spec, seen).state).toBe('failed');
+  expect(resultOf(addressesUnique, spec, seen).state).toBe('failed');
   expect(situationsOf(spec, seen)).toMatchObject([
     { title: expect.stringContaining(what), found: [expect.stringContaining('02:00:00:00:00:09')] },
   ]);
@@ -65,8 +66,8 @@ it.each([
 
 it('a second interface and proxy ARP are no conflict, and a failed probe is no proof', () => {
   const seen = answering({ [CP1]: ['a', 'a2', 'router'], [CP2]: ['b', 'router'], [VIP]: ['a', 'router'] });
-  expect(addressesUnique.check(spec, seen).state).toBe('ok');
-  expect(addressesUnique.check(spec, answering({}, ['cp1: timed out'])).state).toBe('unknown');
+  expect(resultOf(addressesUnique, spec, seen).state).toBe('ok');
+  expect(resultOf(addressesUnique, spec, answering({}, ['cp1: timed out'])).state).toBe('unknown');
 });
 
 it('the probe hears each owner, and the repair removes only the shared address', async ({ skip }) => {

@@ -1,5 +1,6 @@
 // The real scripts and nft, on pods that are network namespaces with libcni's records.
 import { describe, expect, it } from 'vitest';
+import { noteOf } from '../../../../../src/cluster/findings/views.ts';
 import { displacedNetworkNotes, podRetryNotes } from '../../../../../src/cluster/health/network/chained-plugins.ts';
 import { silentContext } from '../../../../../src/core/context.ts';
 import { shellJoin, shellQuote } from '../../../../../src/core/text.ts';
@@ -44,7 +45,7 @@ function notesOf(read: typeof podRetryNotes, lines: readonly string[], changes: 
     silentContext(),
     { spec: { ...spec, ...changes }, machine: () => ({ exec }) } as unknown as Fleet,
     observed,
-  );
+  ).then((all) => all.map(noteOf));
 }
 
 const canRun =

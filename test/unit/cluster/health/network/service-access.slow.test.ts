@@ -2,6 +2,7 @@ import { createSocket } from 'node:dgram';
 import { type AddressInfo, createServer } from 'node:net';
 import { execa } from 'execa';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { resultOf } from '../../../../../src/cluster/findings/condition.ts';
 import { lacksOnlyDnsCache, servicesUsable } from '../../../../../src/cluster/health/network/service-access.ts';
 import type { PolicyCoverage } from '../../../../../src/cluster/network/policy-coverage.ts';
 import {
@@ -91,7 +92,7 @@ describe('the condition', () => {
     return { ...absentCluster(spec), inspection: { services: { nodes, ...(policies && { policies }) } } };
   };
   const check = (attempts: readonly ServiceAttempt[], policies?: PolicyCoverage) => {
-    const { state, detail } = servicesUsable.check(spec, observedWith({ attempts }, policies));
+    const { state, detail } = resultOf(servicesUsable, spec, observedWith({ attempts }, policies));
     return `${state}: ${detail}`;
   };
   const lost = { service: 'timeout', dns: 'timeout' };
@@ -127,7 +128,7 @@ describe('the condition', () => {
   });
 
   it('fails where the program does not run', () => {
-    expect(servicesUsable.check(spec, observedWith({ attempts: [], error: 'perl: not found' }))).toEqual({
+    expect(resultOf(servicesUsable, spec, observedWith({ attempts: [], error: 'perl: not found' }))).toEqual({
       state: 'failed',
       detail: 'w1: cannot check: perl: not found',
       problems: [{ text: 'w1: cannot check: perl: not found', machines: ['w1'] }],

@@ -1,15 +1,14 @@
 // Voters whose machine is gone. `status` and `diagnose` give the same account of them.
 
-import { count } from '../../core/terminal/format.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
-import { ifManaged } from '../advice/advice.ts';
-import { peerAddress } from '../etcd/members.ts';
-import { quorum } from '../etcd/quorum.ts';
-import { explainsAll } from '../findings/explains.ts';
-import type { Situation } from '../findings/finding.ts';
-import type { Observation } from '../observed.ts';
-import { evidenceOf } from '../view/evidence.ts';
-import { clusterView, type MemberView } from '../view/view.ts';
+import { count } from '../../../core/terminal/format.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
+import { ifManaged } from '../../advice/advice.ts';
+import { peerAddress } from '../../etcd/members.ts';
+import { quorum } from '../../etcd/quorum.ts';
+import type { Situation } from '../../findings/finding.ts';
+import type { Observation } from '../../observed.ts';
+import { evidenceOf } from '../../view/evidence.ts';
+import { clusterView, type MemberView } from '../../view/view.ts';
 
 export interface Voter {
   readonly name: string;
@@ -28,7 +27,8 @@ export function deadVoters(voters: readonly Voter[]): Situation[] {
       id: 'etcd-member-lost',
       title: `etcd member ${name} (${address}) is gone and still counts as a voter, so etcd survives ${survives}`,
       found: ['it does not respond, and is no machine of the cluster'],
-      explains: explainsAll(['etcd-members'], name),
+      breaks: 'etcd-members',
+      subject: name,
       kind: 'repair',
       does: 'removes the member, which lowers the quorum',
       command: `quorate etcd member remove ${name}`,

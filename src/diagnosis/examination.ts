@@ -1,22 +1,21 @@
 // Adds what the checks of `doctor` and `plan` find, and what probes between machines show. Pure.
 
-import { refusePkiConflicts } from '../../change/certificates/certificates.ts';
-import { refuseImpossibleChanges } from '../../change/engine/guards/guard.ts';
-import { inspectWith } from '../../cluster/advice/next-step.ts';
-import { explainsOn, NEEDS_MEMBER } from '../../cluster/findings/explains.ts';
-import type { Situation } from '../../cluster/findings/finding.ts';
-import { brokenPaths } from '../../cluster/health/network/paths.ts';
-import type { PathFault } from '../../cluster/network/path-faults.ts';
-import type { Observation } from '../../cluster/observed.ts';
-import { blockingRewind } from '../../cluster/view/unfinished-rewind.ts';
-import { clusterView } from '../../cluster/view/view.ts';
-import { QuorateError } from '../../core/errors.ts';
-import { attemptsByMachine } from '../../doctor/machines/connections.ts';
-import { type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
-import type { MachineCheckInput } from '../../doctor/machines/types.ts';
-import { ETCD_PEER_PORT } from '../../spec/network/ports.ts';
-import { isOurs } from '../../spec/owners.ts';
-import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
+import { refusePkiConflicts } from '../change/certificates/certificates.ts';
+import { refuseImpossibleChanges } from '../change/engine/guards/guard.ts';
+import { inspectWith } from '../cluster/advice/next-step.ts';
+import type { Situation } from '../cluster/findings/finding.ts';
+import { brokenPaths } from '../cluster/health/network/paths.ts';
+import type { PathFault } from '../cluster/network/path-faults.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { blockingRewind } from '../cluster/view/unfinished-rewind.ts';
+import { clusterView } from '../cluster/view/view.ts';
+import { QuorateError } from '../core/errors.ts';
+import { attemptsByMachine } from '../doctor/machines/connections.ts';
+import { type MachineResult, machineProblems } from '../doctor/machines/index.ts';
+import type { MachineCheckInput } from '../doctor/machines/types.ts';
+import { ETCD_PEER_PORT } from '../spec/network/ports.ts';
+import { isOurs } from '../spec/owners.ts';
+import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { situationsOf } from './situations.ts';
 
 export interface MachineExamination {
@@ -82,7 +81,8 @@ function blockedMembers(
         id: 'node-cut-off',
         title: `the etcd member of ${name} is cut off from ${more.length === 0 ? other : 'the others'}`,
         found: own.map(({ from, to }) => `${from} does not reach port ${ETCD_PEER_PORT} of ${to}`),
-        explains: explainsOn([name], NEEDS_MEMBER),
+        breaks: 'etcd-members',
+        on: [name],
         kind: 'inspect',
         does: `shows its firewall; ${check?.fix ?? 'open the port between the machines'}`,
         command: `quorate machine exec ${name} -- nft list ruleset`,
@@ -99,7 +99,6 @@ function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
     id: 'up-refused',
     title: evidence,
     found: [`check failed: ${title}`],
-    explains: [],
     ...inspectWith('quorate doctor', does),
   };
 }
@@ -123,7 +122,6 @@ function refusal(spec: ClusterSpec, observed: Observation, found: readonly Situa
         refusal: error.code,
         title,
         found: lines,
-        explains: [],
         ...inspectWith('quorate plan', does),
       },
     ];

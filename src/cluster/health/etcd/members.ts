@@ -1,22 +1,66 @@
-// Situations of a single etcd member while the others have a leader.
+// etcd's members, one by one, and their alarms.
 
-import { adviceFor, ifManaged } from '../../cluster/advice/advice.ts';
-import { inspectWith, onMachine, repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
-import { restartComponent } from '../../cluster/advice/restart.ts';
-import { explainsAll, explainsOn, NEEDS_MEMBER } from '../../cluster/findings/explains.ts';
-import type { Finding, Situation, SituationRule } from '../../cluster/findings/finding.ts';
-import { hasJustStarted, isRecent } from '../../cluster/findings/starting.ts';
-import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
-import type { Observation } from '../../cluster/observed.ts';
-import { evidenceOf, FIND_MACHINE, ifProven } from '../../cluster/view/evidence.ts';
-import { type WrongPeerUrl, wrongPeerUrls } from '../../cluster/view/peer-urls.ts';
-import { clusterView } from '../../cluster/view/view.ts';
-import { FORMED_PATH } from '../../node/paths.ts';
-import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { isPresent } from '../../../core/reading.ts';
+import { count } from '../../../core/terminal/format.ts';
+import { FORMED_PATH } from '../../../node/paths.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../../spec/types.ts';
+import { adviceFor, ifManaged } from '../../advice/advice.ts';
+import { inspectWith, onMachine, repairWith, repairWithUp } from '../../advice/next-step.ts';
+import { restartComponent } from '../../advice/restart.ts';
+import { type Condition, ok } from '../../findings/condition.ts';
+import { broken, type Finding, failing, type Situation, type SituationRule } from '../../findings/finding.ts';
+import { hasJustStarted, isRecent } from '../../findings/starting.ts';
+import type { Observation } from '../../observed.ts';
+import { evidenceOf, FIND_MACHINE, ifProven } from '../../view/evidence.ts';
+import { type WrongPeerUrl, wrongPeerUrls } from '../../view/peer-urls.ts';
+import { clusterView, type MemberView } from '../../view/view.ts';
+import { diagnosisFor } from '../diagnosis.ts';
+import { brokenPods } from '../layers/static-pods.ts';
+import { observedDeadVoters } from './dead-voters.ts';
+import { memberLog, noQuorum } from './quorum.ts';
+
+export const etcdMembers: Condition = {
+  id: 'etcd-members',
+  title: 'every etcd member is a healthy voter',
+  find: (spec, observed) => {
+    const rules = [observedDeadVoters, brokenPods(['etcd']), lostMembers, removedMembers, stuckLearners, noSpace];
+    return [...unhealthyMembers(spec, observed), ...rules.flatMap((rule) => rule(spec, observed))];
+  },
+  summarize: (spec, observed) => ok(count(clusterView(spec, observed).members.length, 'member')),
+};
+
+function unhealthyMembers(spec: ClusterSpec, observed: Observation): readonly Finding[] {
+  if (!isPresent(observed.etcd)) return noQuorum('etcd-members', 'no etcd member answers');
+  const { members, alarms, machine } = clusterView(spec, observed);
+  return [
+    ...etcdMachines(spec).flatMap(({ name }) =>
+      machine(name).member ? [] : failing('etcd-members', `${name} is not an etcd member`, [name]),
+    ),
+    ...members.flatMap(failuresOf),
+    ...alarms.map(({ alarm, memberId, member }) => {
+      const machines = members.flatMap((one) => (one.id === memberId && one.machine ? one.machine.name : []));
+      return failing('etcd-members', `alarm ${alarm} on ${member ?? `member ${memberId}`}`, machines, {
+        subject: alarm,
+      });
+    }),
+  ];
+}
+
+/** A member without a machine in cluster.yaml is known by its name alone. */
+function failuresOf({ name, machine, isLearner, status }: MemberView): readonly Finding[] {
+  const failure = (title: string, subject = machine ? undefined : name) =>
+    failing('etcd-members', title, machine ? [machine.name] : [], { subject });
+  return [
+    ...(status === undefined ? [failure(`${name} does not answer`)] : []),
+    ...(isLearner ? [failure(`${name} is a learner`)] : []),
+    // Every member repeats the alarms of all members: `memberID:1 alarm:NOSPACE`.
+    ...(status?.errors ?? []).map((error) => failure(`${name}: ${error}`, /alarm: ?(\w+)/.exec(error)?.[1])),
+  ];
+}
 
 /** A member that is down while its machine is up, or whose data differs from the others. */
-export const lostMembers: SituationRule = (spec, observed) =>
-  etcdMachines(spec).flatMap((machine): readonly Finding[] => {
+const lostMembers: SituationRule = (spec, observed) =>
+  etcdMachines(spec).flatMap((machine): readonly Situation[] => {
     const { name, role } = machine;
     const { facts, member } = clusterView(spec, observed).machine(name);
     if (facts === undefined || member === undefined || member.isLearner) return [];
@@ -34,7 +78,7 @@ export const lostMembers: SituationRule = (spec, observed) =>
   });
 
 /** Its peers cannot reach the member. */
-function wrongPeerUrl(spec: ClusterSpec, wrong: WrongPeerUrl): Finding {
+function wrongPeerUrl(spec: ClusterSpec, wrong: WrongPeerUrl): Situation {
   const { machine, member, wanted } = wrong;
   const { name, role } = machine;
   const correct = repairWithUp(`sets the URL to ${wanted}, and keeps the data`);
@@ -46,7 +90,7 @@ function wrongPeerUrl(spec: ClusterSpec, wrong: WrongPeerUrl): Finding {
     found: [
       `member ${member.id} is listed at ${member.peerURLs.join(', ')}, ${wanted ? `instead of ${wanted}` : `which ${name} does not advertise`}`,
     ],
-    explains: explainsOn([name], NEEDS_MEMBER),
+    breaks: 'etcd-members',
     layer: 'static-pods',
     // A member that has never started has nothing to lose.
     ...(member.hasName
@@ -72,24 +116,22 @@ export function damagedMember(
       `member ${member?.id} of ${name} ${evidence}`,
       ...(facts?.hasEtcdData ? [] : ['if its disk is just not mounted, mount it instead']),
     ],
-    explains: [
-      ...explainsOn([name], NEEDS_MEMBER),
-      ...(member?.alarms.includes('CORRUPT') ? explainsAll(['etcd-members'], 'CORRUPT') : []),
-    ],
+    breaks: 'etcd-members',
+    covers: member?.alarms.includes('CORRUPT') ? broken('etcd-members', undefined, 'CORRUPT') : [],
     ...ifManaged(spec, role, adviceFor(spec).replaceMember(name)),
     machine: name,
   };
 }
 
 /** Damaged data makes etcd exit, and its log says so. A member that stays up may be waiting for its disk. */
-function silentMember(observed: Observation, machine: MachineSpec): Finding {
+function silentMember(observed: Observation, machine: MachineSpec): Situation {
   const { name } = machine;
   const facts = observed.machines[name]?.facts;
   const startedMs = facts?.startedMs?.etcd;
   const about = {
     id: 'etcd-member-lost',
     layer: 'static-pods',
-    explains: explainsOn([name], NEEDS_MEMBER),
+    breaks: 'etcd-members',
     ...memberLog(observed, machine),
   } as const;
   if (startedMs === undefined || isRecent(observed, startedMs)) {
@@ -118,28 +160,20 @@ function silentMember(observed: Observation, machine: MachineSpec): Finding {
   };
 }
 
-export function memberLog(
-  { machines }: Observation,
-  { name }: Pick<MachineSpec, 'name'>,
-): Pick<Situation, 'machine' | 'log'> {
-  const unit = machines[name]?.facts?.layout.components.etcd?.unit;
-  return { machine: name, log: unit === undefined ? { pod: 'etcd' } : { unit } };
-}
-
 function stoppedMember(spec: ClusterSpec, observed: Observation, name: string): Situation {
   return {
     id: 'etcd-member-lost',
     title: `the etcd member of ${name} is stopped`,
     layer: 'static-pods',
     found: [`nothing on ${name} starts etcd`],
-    explains: explainsOn([name], NEEDS_MEMBER),
+    breaks: 'etcd-members',
     ...diagnosisFor(spec).startMembers(observed, [name]),
     machine: name,
   };
 }
 
 /** A member that was removed by hand, or discarded in a split. Its machine no longer serves. */
-export const removedMembers: SituationRule = (spec, observed) =>
+const removedMembers: SituationRule = (spec, observed) =>
   etcdMachines(spec).flatMap((machine) => {
     const { facts, member } = clusterView(spec, observed).machine(machine.name);
     if (member !== undefined || !(facts?.hasEtcdData || facts?.files[FORMED_PATH])) return [];
@@ -148,13 +182,14 @@ export const removedMembers: SituationRule = (spec, observed) =>
         id: 'etcd-member-lost',
         title: `${machine.name} is not an etcd member`,
         found: [`${machine.name} ${facts.hasEtcdData ? 'has etcd data, but ' : ''}was removed from the member list`],
-        explains: explainsOn([machine.name], NEEDS_MEMBER),
+        breaks: 'etcd-members',
+        on: [machine.name],
         ...ifManaged(spec, machine.role, adviceFor(spec).rejoinMember(machine.name)),
       },
     ];
   });
 
-export const stuckLearners: SituationRule = (spec, observed) =>
+const stuckLearners: SituationRule = (spec, observed) =>
   clusterView(spec, observed)
     .members.filter(({ isLearner }) => isLearner)
     .map(({ machine, ...member }) => {
@@ -179,9 +214,28 @@ export const stuckLearners: SituationRule = (spec, observed) =>
           `member ${member.id} (${member.peerURLs.join(', ')}) replicates data but has no vote`,
           'a run in progress promotes the learner by itself',
         ],
-        explains: machine ? explainsOn([machine.name], NEEDS_MEMBER) : explainsAll(['etcd-members'], who),
+        breaks: 'etcd-members',
+        subject: machine ? undefined : who,
         // A broken path or a full disk would stop the next learner too.
         ...(machine && { machine: machine.name }),
         ...(step.kind === 'repair' ? ifManaged(spec, machine?.role ?? 'etcd', step) : step),
       };
     });
+
+const noSpace: SituationRule = (spec, observed) => {
+  const full = clusterView(spec, observed).alarms.filter(({ alarm }) => alarm === 'NOSPACE');
+  if (full.length === 0) return [];
+  return [
+    {
+      id: 'etcd-nospace',
+      title: 'etcd has run out of space and refuses writes',
+      found: full.map(({ memberId, member }) => `alarm NOSPACE on ${member ?? memberId}`),
+      // Leases are renewed by writes.
+      breaks: 'leases',
+      covers: broken('etcd-members', undefined, 'NOSPACE'),
+      kind: 'repair',
+      does: 'compacts, defragments one member at a time, disarms the alarm and tests a write',
+      command: 'quorate etcd alarms clear',
+    },
+  ];
+};

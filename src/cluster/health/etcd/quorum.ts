@@ -1,30 +1,75 @@
-// Situations in which etcd has no leader, or more than one history.
+// Whether etcd has a quorum, one leader and one history, and why not.
 
-import { adviceFor } from '../../cluster/advice/advice.ts';
-import { inspectWith, repairWith } from '../../cluster/advice/next-step.ts';
-import { quorum } from '../../cluster/etcd/quorum.ts';
-import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../../cluster/etcd/split.ts';
-import { type Explanation, explainsAll, explainsOn, NEEDS_QUORUM } from '../../cluster/findings/explains.ts';
-import type { Situation, SituationRule } from '../../cluster/findings/finding.ts';
-import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
-import type { Observation } from '../../cluster/observed.ts';
-import { evidenceOf, ifProven } from '../../cluster/view/evidence.ts';
-import { describeRewind, finishingCommand, unfinishedRewind } from '../../cluster/view/unfinished-rewind.ts';
-import { clusterView, type MemberView, standInHost } from '../../cluster/view/view.ts';
-import { stalledDisk } from '../../node/facts/disk-writes.ts';
-import { hasReached } from '../../node/facts/rewind-mark.ts';
-import { REWIND_MARK_PATH, STAND_IN_DIR } from '../../node/paths.ts';
-import { machinesWithSharedPki } from '../../pki/shared.ts';
-import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { memberLog } from './member-situations.ts';
+import { isPresent } from '../../../core/reading.ts';
+import { stalledDisk } from '../../../node/facts/disk-writes.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../../spec/types.ts';
+import { adviceFor } from '../../advice/advice.ts';
+import { inspectWith, repairWith } from '../../advice/next-step.ts';
+import type { Quorum } from '../../etcd/member-view.ts';
+import { quorum } from '../../etcd/quorum.ts';
+import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../../etcd/split.ts';
+import { type Condition, ok, unknown } from '../../findings/condition.ts';
+import { broken, type Finding, failing, type Situation, type SituationRule } from '../../findings/finding.ts';
+import type { ConditionId } from '../../findings/needs.ts';
+import type { Observation } from '../../observed.ts';
+import { evidenceOf, ifProven } from '../../view/evidence.ts';
+import { clusterView, type MemberView } from '../../view/view.ts';
+import { diagnosisFor } from '../diagnosis.ts';
 
-/** `down`: the machines that the situation reports as down. */
-function explainsOutage(down: readonly string[]): readonly Explanation[] {
-  return [...explainsAll(NEEDS_QUORUM), ...explainsOn(down, ['machines', 'vip'])];
+export const etcdQuorum: Condition = {
+  id: 'etcd-quorum',
+  title: 'etcd has a quorum',
+  find: (spec, observed) => {
+    const { quorum: votes, leader } = clusterView(spec, observed);
+    const why = isPresent(observed.etcd) ? describeVotes(votes) : 'no etcd member answers';
+    const causes = leader === undefined ? lostQuorum(spec, observed) : [];
+    return [
+      ...(!isPresent(observed.etcd) || votes.survives < 0 ? noQuorum('etcd-quorum', why) : []),
+      ...causes.map((one): Finding => ({ ...one, stage: 'no-leader' })),
+    ];
+  },
+  summarize: (spec, observed) => ok(describeVotes(clusterView(spec, observed).quorum)),
+};
+
+const describeVotes = ({ up, voters, needed }: Quorum): string => `${up} of ${voters} voters up, ${needed} needed`;
+
+const QUORUM = 'quorum';
+export const noQuorum = (fails: ConditionId, title: string): readonly Finding[] => [
+  failing(fails, title, [], { subject: QUORUM }),
+];
+export const isLostQuorum = ({ subject }: Pick<Finding, 'subject'>): boolean => subject === QUORUM;
+
+export const etcdLeader: Condition = {
+  id: 'etcd-leader',
+  title: 'etcd members agree on the leader',
+  find: (spec, observed) => {
+    if (!isPresent(observed.etcd)) return noQuorum('etcd-leader', 'no etcd member answers');
+    const { members, leader } = clusterView(spec, observed);
+    if (leader === undefined) return noQuorum('etcd-leader', 'etcd has no leader');
+    const others = members.filter(({ status, follows }) => status !== undefined && follows !== leader.id);
+    const texts = others.map(
+      ({ name, follows }) => `${name} ${follows ? 'follows a different leader' : 'knows no leader'}`,
+    );
+    const machines = others.flatMap(({ machine }) => machine?.name ?? []);
+    return others.length === 0 ? [] : [failing('etcd-leader', `${leader.name} leads; ${texts.join(', ')}`, machines)];
+  },
+  summarize: (spec, observed) => ok(clusterView(spec, observed).leader?.name ?? ''),
+};
+
+export const noSplitBrain: Condition = {
+  id: 'etcd-history',
+  title: 'etcd has one history',
+  find: (spec, observed) => splitEtcd(spec, observed),
+  summarize: (_spec, { etcd }) => (isPresent(etcd) ? ok('no member disagrees') : unknown('no etcd member responds')),
+};
+
+/** `down`: the machines that the finding reports as down. */
+export function outageWithout(down: readonly string[]): Pick<Finding, 'breaks' | 'covers'> {
+  return { breaks: 'etcd-quorum', covers: broken('machines', down) };
 }
 
 /** Suggests discarding a side only if that side provably has none of the cluster's data. */
-export const splitEtcd: SituationRule = (_spec, observed) => {
+const splitEtcd: SituationRule = (_spec, observed) => {
   const sides = splitSides(observed);
   if (sides === undefined) return [];
   const empty = sides.find(isRebootstrapped)?.machines;
@@ -33,13 +78,15 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
       ? 'stops the side that you name and moves its data aside; both sides may have writes that the other lacks, so compare them first'
       : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is just not mounted, mount it afterwards`;
   const command = `quorate recover split --discard ${empty?.join(',') ?? 'MACHINES'}`;
-  const explains = explainsAll(['etcd-history', 'etcd-quorum', 'etcd-members', 'etcd-leader']);
   return [
     {
       id: 'etcd-split',
       title: splitTitle(sides),
       found: sides.map(describeSide),
-      explains,
+      stage: 'alone',
+      fails: 'etcd-history',
+      breaks: 'etcd-history',
+      detail: `${splitTitle(sides)}: ${sides.map(describeSide).join(' | ')}`,
       kind: 'repair',
       does,
       command,
@@ -47,55 +94,8 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
   ];
 };
 
-/** By the marks on the machines. Until its checks, the run itself explains why the control plane is down. */
-export const unfinishedRun: SituationRule = (spec, observed) => {
-  const mark = unfinishedRewind(observed);
-  if (mark === undefined) return [];
-  const holders = Object.values(observed.machines).flatMap(({ name, facts }) => (facts?.rewind ? name : []));
-  const stopped = machinesWithSharedPki(spec).map(({ name }) => name);
-  const about = {
-    title: `${describeRewind(mark)} was interrupted, or is still running`,
-    explains: hasReached(mark, 'checks')
-      ? []
-      : [...explainsOutage(mark.leaving), ...explainsOn(stopped, ['services', 'vip'])],
-    kind: 'repair',
-    command: finishingCommand(mark),
-  } as const;
-  const found = `${holders.join(', ')}: ${REWIND_MARK_PATH} records it`;
-  if (mark.verb !== 'restore')
-    return [{ ...about, id: 'quorum-recovery-unfinished', found: [found], does: 'resumes the recovery' }];
-  const does = hasReached(mark, 'api-started')
-    ? 'finishes the restore, and keeps the writes since its API started'
-    : 'restores the same backup again; to restore another backup instead, name that one';
-  const taken = mark.backup === undefined ? [] : [`the backup was taken at ${mark.backup.takenAt}`];
-  const aside = "etcd's former data is kept on the members, in before-restore-* of its data directory";
-  return [{ ...about, id: 'restore-unfinished', found: [found, ...taken, aside], does }];
-};
-
-/** The stand-ins of a release that left no marks. */
-export const unfinishedRecovery: SituationRule = (spec, observed) => {
-  const name = standInHost(observed);
-  if (name === undefined) return [];
-  // A machine that still has etcd data does not count as lost.
-  const isLost = (machine: MachineSpec) => observed.machines[machine.name]?.facts?.hasEtcdData !== true;
-  const lost = etcdMachines(spec).flatMap((machine) =>
-    machine.name === name || !isLost(machine) ? [] : [machine.name],
-  );
-  return [
-    {
-      id: 'quorum-recovery-unfinished',
-      title: 'a quorum recovery was interrupted',
-      found: [`${name} has stand-in etcd members in ${STAND_IN_DIR}`],
-      explains: explainsOutage(lost),
-      kind: 'repair',
-      does: 'resumes the recovery',
-      command: `quorate recover quorum --survivor ${name} --lost ${lost.join(',')}`,
-    },
-  ];
-};
-
 /** etcd has no leader: machines are off, their data is gone, or too few of them have data. */
-export const lostQuorum: SituationRule = (spec, observed) => {
+const lostQuorum: SituationRule = (spec, observed) => {
   const carriers = etcdMachines(spec);
   const needed = quorum(carriers.length);
   const survivors = clusterView(spec, observed)
@@ -126,7 +126,7 @@ export const lostQuorum: SituationRule = (spec, observed) => {
       id: 'etcd-silent',
       title: 'etcd reports no quorum, although its machines have data',
       found,
-      explains: explainsAll(NEEDS_QUORUM),
+      breaks: 'etcd-quorum',
       ...diagnosisFor(spec).startMembers(observed, names(holding)),
     },
   ];
@@ -150,7 +150,7 @@ function someOff(names: readonly string[], found: readonly string[]): Situation 
     id: 'quorum-lost-machines-down',
     title: `the quorum is lost because ${names.length === 1 ? 'a machine is' : 'machines are'} switched off`,
     found,
-    explains: explainsOutage(names),
+    ...outageWithout(names),
     kind: 'repair',
     does: 'boots the machines; etcd recovers as soon as a majority is back, and no data is lost',
     command: `quorate machine start ${names.join(' ')}`,
@@ -163,7 +163,7 @@ function unreachable(names: readonly string[], found: readonly string[]): Situat
     id: 'quorum-lost-machines-down',
     title: `the state of etcd is unknown because ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} unreachable`,
     found,
-    explains: explainsOutage(names),
+    ...outageWithout(names),
     kind: 'inspect',
     does: 'shows why; bring them back. If they are permanently lost, see docs/runbooks/quorum-lost-for-good.md',
     command: 'quorate doctor',
@@ -181,7 +181,8 @@ function allOff(found: readonly string[]): Situation {
     id: 'quorum-lost-machines-down',
     title: 'all machines are switched off',
     found,
-    explains: explainsAll([...NEEDS_QUORUM, 'machines', 'vip']),
+    breaks: 'etcd-quorum',
+    covers: broken('machines'),
     kind: 'repair',
     does: 'boots all machines with their existing data',
     command: 'quorate machine start',
@@ -205,7 +206,7 @@ function permanentQuorumLoss(
     id: 'quorum-lost-for-good',
     title: 'the quorum is lost, and the remaining members are not a majority',
     found,
-    explains: explainsOutage(lost),
+    ...outageWithout(lost),
     ...ifProven(spec, observed, losses, recover, wait),
   };
 }
@@ -216,7 +217,7 @@ export function totalLoss(spec: ClusterSpec, found: readonly string[]): Situatio
     id: 'all-control-planes-lost',
     title: 'no machine has any etcd data left',
     found,
-    explains: explainsOutage(etcdMachines(spec).map(({ name }) => name)),
+    ...outageWithout(etcdMachines(spec).map(({ name }) => name)),
     kind: 'repair',
     does: `restores the newest backup on the machines of cluster.yaml, ${adviceFor(spec).restoreTargets}; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead`,
     command: 'quorate restore latest',
@@ -232,4 +233,12 @@ function stateOf(observed: Observation, { name }: MachineSpec, answering: readon
   if (!seen.facts.hasEtcdData) return 'has no etcd data';
   if (observed.damagedMembers?.includes(name)) return 'has damaged data; its member keeps exiting';
   return answering.includes(name) ? 'its member answers, without a leader' : 'has data; its member does not answer';
+}
+
+export function memberLog(
+  { machines }: Observation,
+  { name }: Pick<MachineSpec, 'name'>,
+): Pick<Situation, 'machine' | 'log'> {
+  const unit = machines[name]?.facts?.layout.components.etcd?.unit;
+  return { machine: name, log: unit === undefined ? { pod: 'etcd' } : { unit } };
 }

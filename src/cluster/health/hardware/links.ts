@@ -1,11 +1,10 @@
 // Links that flap or lose packets.
 
-import { explainsOn, NEEDS_MACHINE } from '../../cluster/findings/explains.ts';
-import type { Situation, SituationRule } from '../../cluster/findings/finding.ts';
-import { CHECK_SWITCH, takeOutOfService } from '../../cluster/health/hardware/advice.ts';
-import type { PingResult } from '../../cluster/machines/links.ts';
-import type { Observation } from '../../cluster/observed.ts';
-import { CARRIER_WINDOW_SECONDS, FLAPPING_LOSSES } from '../../node/facts/hardware-report.ts';
+import { CARRIER_WINDOW_SECONDS, FLAPPING_LOSSES } from '../../../node/facts/hardware-report.ts';
+import type { Situation, SituationRule } from '../../findings/finding.ts';
+import type { PingResult } from '../../machines/links.ts';
+import type { Observation } from '../../observed.ts';
+import { CHECK_SWITCH, takeOutOfService } from './advice.ts';
 
 type Evidence = Pick<Situation, 'title' | 'found'>;
 
@@ -18,10 +17,9 @@ export const faultyLinks: SituationRule = (spec, observed) =>
     const flaps = flapping(observed, name);
     const evidence = flaps ?? packetLoss(observed, name);
     if (evidence === undefined) return [];
-    const explains = explainsOn([name], ['failover', 'node-balancers', 'nodes-current', ...NEEDS_MACHINE]);
     const isShared = flaps && spec.machines.some((other) => other !== machine && flapping(observed, other.name));
     const step = isShared ? CHECK_SWITCH : takeOutOfService(spec, observed, machine, flaps ? 'flapping' : 'lossy');
-    return [{ id: 'link-faulty', machine: name, ...evidence, explains, ...step }];
+    return [{ id: 'link-faulty', machine: name, ...evidence, stage: 'root', breaks: 'machines', ...step }];
   });
 
 function flapping({ machines }: Observation, name: string): Evidence | undefined {
