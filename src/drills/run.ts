@@ -117,6 +117,7 @@ export async function runDrills(ctx: Context, spec: ClusterSpec, options: DrillO
     const scenarios = await sortByMachines(ctx, { tools, parts, options }, observed, sorted);
     const watches = options.watches?.length ? await resolveWatches(await tools.kube(ctx), options.watches) : [];
     await awaitResponses(ctx, fleet, watches, FIRST_RESPONSE_MS);
+    warnOfSkips(ctx, scenarios.skipped);
     await options.confirm(blastRadius(spec, scenarios.runnable, repeat, namedOf(options)), seed);
     return change.alone({ fleet, observed }, async ({ signal }) => {
       const alone = { ...ctx, signal };
@@ -138,25 +139,37 @@ function isNoClient({ name }: ClusterSpec): QuorateError {
 
 const namedOf = ({ target }: DrillOptions): readonly string[] => (target === undefined ? [] : [target]);
 
+interface Skip {
+  readonly scenario: Scenario;
+  readonly reason: string;
+  readonly notApplicable?: true;
+}
+
 interface Sorted {
   readonly runnable: readonly Scenario[];
-  readonly skipped: readonly { readonly scenario: Scenario; readonly reason: string }[];
+  readonly skipped: readonly Skip[];
 }
 
 /** Uses only the cluster file. Throws DRILL_BEYOND_TOLERANCE for a scenario that was selected by name. */
 function sortByFile(spec: ClusterSpec, chosen: readonly Scenario[], options: DrillOptions): Sorted {
+  const isNamed = ({ name }: Scenario) => options.choice.names?.includes(name) === true;
   const sorted = chosen.map((scenario) => {
     const { name } = scenario;
     const { beyond } = scenarioRadius(spec, scenario, namedOf(options));
     const lack = missingPrerequisite(scenario, spec);
     if (lack !== undefined || beyond === undefined || options.beyondTolerance) return { scenario, reason: lack };
-    if (!options.choice.names?.includes(name)) return { scenario, reason: `${beyond}; --beyond-tolerance runs it` };
+    if (!isNamed(scenario)) return { scenario, reason: `${beyond}; --beyond-tolerance runs it` };
     const data = { scenario: name, cluster: spec.name };
     throw new QuorateError('DRILL_BEYOND_TOLERANCE', `${name}: ${beyond}`, { data });
   });
   return {
     runnable: sorted.flatMap(({ scenario, reason }) => (reason === undefined ? [scenario] : [])),
-    skipped: sorted.flatMap(({ scenario, reason }) => (reason === undefined ? [] : [{ scenario, reason }])),
+    // No cluster fits every scenario, so a group means those of its scenarios that fit this one.
+    skipped: sorted.flatMap(({ scenario, reason }): Skip[] =>
+      reason === undefined
+        ? []
+        : [isNamed(scenario) ? { scenario, reason } : { scenario, reason, notApplicable: true }],
+    ),
   };
 }
 
@@ -184,6 +197,15 @@ async function sortByMachines(
       data: { skipped: reasons },
     },
   );
+}
+
+/** Before the confirmation, so that nobody waits hours for a run that cannot pass. */
+function warnOfSkips(ctx: Context, skipped: readonly Skip[]): void {
+  for (const { scenario, reason, notApplicable } of skipped) {
+    if (notApplicable) continue;
+    const advice = `to go without it, add: --exclude ${scenario.name}`;
+    ctx.emit('warning', { text: `${scenario.name} is skipped, so this run cannot pass: ${reason}; ${advice}` });
+  }
 }
 
 /** Throws FOREIGN_MACHINE, QUORUM_RECOVERY_UNFINISHED, and DRILL_NOT_STEADY with the conditions that failed. */
@@ -329,7 +351,12 @@ async function manifestOf({ tools, scenarios, seed, repeat }: Drill) {
     repeat,
     scenarios: [
       ...scenarios.runnable.map((definition) => ({ definition, repetitions: [] })),
-      ...scenarios.skipped.map(({ scenario, reason }) => ({ definition: scenario, repetitions: [], skipped: reason })),
+      ...scenarios.skipped.map(({ scenario, reason, ...rest }) => ({
+        definition: scenario,
+        repetitions: [],
+        skipped: reason,
+        ...rest,
+      })),
     ],
     startedAt: new Date().toISOString(),
     operator: await processIdentity(process.pid),

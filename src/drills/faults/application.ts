@@ -25,10 +25,6 @@ export const gatewayKill: Fault = {
 export const powerOffAndFence: Fault = {
   name: 'power-off-fence',
   title: (targets) => `${targets.join(', ')} loses its power, and is fenced`,
-  whyNot: async (_ctx, { fleet }) =>
-    fleet.provider === undefined
-      ? 'needs local machines: a power cut over SSH is simulated, and a host that runs must not be fenced'
-      : undefined,
   inject: async (ctx, tools, fault) => {
     await powerOff.inject(ctx, tools, fault);
     await forEachTarget(fault, async ({ name }) => {

@@ -4,7 +4,13 @@ import { messageOf } from '../../core/errors.ts';
 import type { History } from '../history/history.ts';
 import type { Profile, Scenario } from '../scenarios/scenario.ts';
 import type { RunManifest, StoredRepetition, StoredRun } from '../storage/store.ts';
-import { type DrillReport, type DrillRunReport, type ScenarioReport, worstVerdict } from './report-model.ts';
+import {
+  type DrillReport,
+  type DrillRunReport,
+  type ScenarioReport,
+  verdictOfAll,
+  worstVerdict,
+} from './report-model.ts';
 
 export interface Evaluators {
   /** The catalogue of this release. */
@@ -123,7 +129,7 @@ export function assembleReport(
     durationMs: judged.reduce((total, run) => total + durationOf(run), 0),
     seed: manifests[0]?.seed ?? 0,
     repeat: Math.max(0, ...manifests.map(({ repeat }) => repeat)),
-    verdict: worstVerdict(scenarios.flatMap(({ verdict }) => (verdict === 'skipped' ? [] : [verdict]))),
+    verdict: verdictOfAll(scenarios),
     acknowledged: sum('acknowledged'),
     lost: sum('lost'),
     scenarios,
@@ -159,12 +165,13 @@ function reportOf(
     .flatMap((run) => run.runs)
     .filter((run) => run.scenario === scenario.name && run.profile === profile);
   if (runs.length > 0) return [summarize(scenario, runs)];
-  const [reason] = judged
+  const entries = judged
     .filter(({ manifest }) => manifest.profile === profile)
     .flatMap(({ manifest }) => manifest.scenarios)
-    .filter(({ definition }) => definition.name === scenario.name)
-    .map(({ skipped }) => skipped ?? 'the run ended before this scenario started');
-  if (reason === undefined) return [];
+    .filter(({ definition }) => definition.name === scenario.name);
+  // If one of the merged runs needed the scenario, the report needs it too.
+  const entry = entries.find(({ notApplicable }) => !notApplicable) ?? entries[0];
+  if (entry === undefined) return [];
   const { name, title, family, description, proves } = scenario;
   return [
     {
@@ -175,7 +182,8 @@ function reportOf(
       proves,
       profile,
       verdict: 'skipped',
-      skipped: reason,
+      skipped: entry.skipped ?? 'the run ended before this scenario started',
+      ...(entry.notApplicable && { notApplicable: true }),
       spreads: [],
       checks: [],
       runs: [],

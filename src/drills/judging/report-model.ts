@@ -218,9 +218,17 @@ export interface ScenarioReport {
   readonly verdict: Verdict | 'skipped';
   /** Why it was skipped. */
   readonly skipped?: string;
+  /** Part of a group such as --all, and cluster.yaml rules it out. Any other skip keeps the run from passing. */
+  readonly notApplicable?: true;
   readonly spreads: readonly Distribution[];
   readonly checks: readonly CheckResult[];
   readonly runs: readonly DrillRunReport[];
+}
+
+/** A scenario that was asked for and did not run has proven nothing, so it counts as unknown. */
+export function verdictOfAll(scenarios: readonly ScenarioReport[]): Verdict {
+  const counted = scenarios.filter(({ notApplicable }) => !notApplicable);
+  return worstVerdict(counted.map(({ verdict }) => (verdict === 'skipped' ? 'unknown' : verdict)));
 }
 
 /** One run, or several runs merged. */

@@ -107,6 +107,9 @@ export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): stri
     needs.ownClock && sharesClock(spec)
       ? "needs a machine with its own clock, local machines share this host's clock"
       : undefined,
+    needs.realPowerCut && !spec.machines.every((machine) => differsIn('power', machine))
+      ? 'needs local machines: a power cut over SSH is simulated, and a host that runs must not be fenced'
+      : undefined,
   ].filter((text) => text !== undefined);
   return lacks.length === 0 ? undefined : lacks.join(', ');
 }

@@ -5,11 +5,11 @@ import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { CheckResult, Distribution, DrillReport, ScenarioReport } from '../judging/report-model.ts';
 import type { Profile } from '../scenarios/scenario.ts';
 import { formatAmount, formatLimits, formatOptionalAmount, metricName } from './numbers.ts';
-import { countOutcomes } from './summary.ts';
+import { countOutcomes, skipText } from './summary.ts';
 
 type Values = Readonly<Record<string, string | number | undefined>>;
 
-/** A scenario that failed is a failure, one that could not be judged an error. */
+/** CI counts <skipped> as green, so only a scenario that does not apply gets it. Any other skip is an <error>. */
 export function renderJUnit(unsafe: DrillReport): string {
   const report = escapeControlCharacters(unsafe);
   const profiles = [...new Set(report.scenarios.map(({ profile }) => profile))];
@@ -37,8 +37,14 @@ function suite(report: DrillReport, profile: Profile): string[] {
 }
 
 function totals(scenarios: readonly ScenarioReport[]): Values {
-  const { fail, unknown, skipped } = countOutcomes({ scenarios });
-  return { tests: scenarios.length, failures: fail, errors: unknown, skipped, time: seconds(scenarios) };
+  const { fail, unknown, skipped, notApplicable } = countOutcomes({ scenarios });
+  return {
+    tests: scenarios.length,
+    failures: fail,
+    errors: unknown + skipped,
+    skipped: notApplicable,
+    time: seconds(scenarios),
+  };
 }
 
 function seconds(scenarios: readonly ScenarioReport[]): string {
@@ -74,9 +80,11 @@ function measurements({ expectation, unit, n, missing, p50, p95, max, atMost, at
   );
 }
 
-function outcome({ verdict, skipped = '', checks, spreads, runs }: ScenarioReport): string[] {
+function outcome(report: ScenarioReport): string[] {
+  const { verdict, notApplicable, checks, spreads, runs } = report;
   if (verdict === 'pass') return [];
-  if (verdict === 'skipped') return [`      ${open('skipped', { message: skipped }, '/>')}`];
+  if (notApplicable) return [`      ${open('skipped', { message: skipText(report) }, '/>')}`];
+  if (verdict === 'skipped') return [`      ${open('error', { message: skipText(report), type: verdict }, '/>')}`];
   const element = verdict === 'fail' ? 'failure' : 'error';
   const reasons = [
     ...checks.filter((check) => check.verdict === verdict).flatMap(checkLines),

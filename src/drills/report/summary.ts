@@ -14,30 +14,41 @@ import { formatLimits, formatOptionalAmount, metricName } from './numbers.ts';
 /** How a scenario can end. */
 export type ScenarioOutcome = Verdict | 'skipped';
 
-const WORST_FIRST: readonly ScenarioOutcome[] = ['fail', 'unknown', 'pass', 'skipped'];
+const WORST_FIRST: readonly ScenarioOutcome[] = ['fail', 'unknown', 'skipped', 'pass'];
 
+/** Without any outcome, nothing ran. */
 export function worstOutcome(endings: readonly ScenarioOutcome[]): ScenarioOutcome {
-  return WORST_FIRST.find((ending) => endings.includes(ending)) ?? 'unknown';
+  return WORST_FIRST.find((ending) => endings.includes(ending)) ?? 'skipped';
 }
 
 /** Counts scenarios by outcome. A scenario that ran on two profiles counts twice. */
 export function countOutcomes({
   scenarios,
-}: Pick<DrillReport, 'scenarios'>): Readonly<Record<ScenarioOutcome, number>> {
-  const of = (ending: ScenarioOutcome) => scenarios.filter(({ verdict }) => verdict === ending).length;
-  return { pass: of('pass'), fail: of('fail'), unknown: of('unknown'), skipped: of('skipped') };
+}: Pick<DrillReport, 'scenarios'>): Readonly<Record<ScenarioOutcome | 'notApplicable', number>> {
+  const counted = applicable(scenarios);
+  const of = (ending: ScenarioOutcome) => counted.filter(({ verdict }) => verdict === ending).length;
+  const notApplicable = scenarios.length - counted.length;
+  return { pass: of('pass'), fail: of('fail'), unknown: of('unknown'), skipped: of('skipped'), notApplicable };
+}
+
+const applicable = (scenarios: readonly ScenarioReport[]) => scenarios.filter(({ notApplicable }) => !notApplicable);
+
+/** `skipped: needs 3 zones`, or `not applicable: needs 3 zones`. */
+export function skipText({ skipped, notApplicable }: ScenarioReport): string {
+  return `${notApplicable ? 'not applicable' : 'skipped'}: ${skipped}`;
 }
 
 /** The verdict as a sentence. */
 export function headline(report: Pick<DrillReport, 'scenarios' | 'lost'>): string {
-  const { pass, fail, unknown } = countOutcomes(report);
-  const ran = pass + fail + unknown;
-  if (ran === 0) return 'No drill ran';
+  const { pass, fail, unknown, skipped } = countOutcomes(report);
+  const total = pass + fail + unknown + skipped;
+  if (total === skipped) return 'No drill ran';
   if (report.lost > 0) return `${count(report.lost, 'acknowledged write')} lost`;
-  const all = { 1: 'The drill', 2: 'Both drills' }[ran] ?? `All ${ran} drills`;
-  const of = (some: number) => (some === ran ? all : `${some} of ${ran} drills`);
+  const all = { 1: 'The drill', 2: 'Both drills' }[total] ?? `All ${total} drills`;
+  const of = (some: number) => (some === total ? all : `${some} of ${total} drills`);
   if (fail > 0) return `${of(fail)} failed`;
-  return unknown > 0 ? `${of(unknown)} could not be judged` : `${of(pass)} passed`;
+  if (unknown > 0) return `${of(unknown)} could not be judged`;
+  return skipped > 0 ? `${of(skipped)} did not run` : `${of(pass)} passed`;
 }
 
 export interface WorstOutage {
@@ -93,8 +104,9 @@ export function resultOf(run: DrillRunReport, { expectation }: Distribution): Ex
 }
 
 /** Why a scenario did not pass, a line each. */
-export function failureReasons({ verdict, skipped, checks, spreads, runs }: ScenarioReport): readonly string[] {
-  if (verdict === 'skipped') return [skipped ?? ''];
+export function failureReasons(report: ScenarioReport): readonly string[] {
+  const { verdict, checks, spreads, runs } = report;
+  if (verdict === 'skipped') return [skipText(report)];
   if (verdict === 'pass') return [];
   return [
     ...checks.filter((check) => check.verdict === verdict).map(({ check, detail }) => `${check}: ${detail}`),
@@ -124,7 +136,7 @@ export function groupScenarios(scenarios: readonly ScenarioReport[]): readonly S
     name,
     title: reports[0]?.title ?? name,
     family: reports[0]?.family ?? 'soak',
-    outcome: worstOutcome(reports.map(({ verdict }) => verdict)),
+    outcome: worstOutcome(applicable(reports).map(({ verdict }) => verdict)),
     reports,
   }));
 }

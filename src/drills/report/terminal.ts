@@ -16,7 +16,7 @@ import type {
 } from '../judging/report-model.ts';
 import { type WatchedRow, watchedNotes, watchedRows } from '../watched/words.ts';
 import { formatAmount, formatCount, formatLimits, formatOptionalAmount, formatTimestamp } from './numbers.ts';
-import { busyHostWarning, countOutcomes, type ScenarioOutcome, worstOutage } from './summary.ts';
+import { busyHostWarning, countOutcomes, type ScenarioOutcome, skipText, worstOutage } from './summary.ts';
 
 const INDENT = '     ';
 /** Most records shown for an anomaly; the HTML report shows more. */
@@ -113,9 +113,10 @@ function columns(theme: Theme): Column<Distribution>[] {
   ];
 }
 
-function scenarioLine({ scenario, title, verdict, profile, skipped, runs }: ScenarioReport, theme: Theme): string {
+function scenarioLine(report: ScenarioReport, theme: Theme): string {
+  const { scenario, title, verdict, profile, runs } = report;
   const { style, glyphs } = theme;
-  const how = verdict === 'skipped' ? `skipped: ${skipped}` : count(runs.length, 'repetition');
+  const how = verdict === 'skipped' ? skipText(report) : count(runs.length, 'repetition');
   return `\n${mark(verdict, theme)} ${style.bold(scenario)}  ${title}  ${style.dim(`${profile} ${glyphs.bullet} ${how}`)}`;
 }
 
@@ -173,13 +174,14 @@ function failedCheck({ check, verdict, detail, anomaly }: CheckResult, theme: Th
 }
 
 function sums(report: DrillReport, theme: Theme): string {
-  const { pass, fail, unknown, skipped } = countOutcomes(report);
+  const { pass, fail, unknown, skipped, notApplicable } = countOutcomes(report);
   const { style } = theme;
   const lost = `${formatCount(report.lost)} lost`;
   const writes = `${formatCount(report.acknowledged)} acknowledged writes, ${report.lost > 0 ? style.red(lost) : lost}`;
   const profiles = new Set(report.scenarios.map(({ profile }) => profile));
   const apart = profiles.size > 1 ? style.dim(' (counted once per profile)') : '';
-  const ended = `${count(pass, 'scenario')} passed, ${fail} failed, ${unknown} unknown, ${skipped} skipped${apart}`;
+  const leftOut = `${skipped} skipped${notApplicable === 0 ? '' : `, ${notApplicable} not applicable`}`;
+  const ended = `${count(pass, 'scenario')} passed, ${fail} failed, ${unknown} unknown, ${leftOut}${apart}`;
   return `${mark(report.verdict, theme)} ${writes}; ${ended}`;
 }
 

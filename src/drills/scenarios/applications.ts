@@ -54,7 +54,7 @@ export const APPLICATION_SCENARIOS: readonly Scenario[] = [
     description:
       'The worker runs the only pod of a StatefulSet. As with quorate node fence, all its pods are deleted at once, yours too, and their controllers start them on other nodes. After its boot the node is unfenced.',
     proves: ["a dead worker is fenced, its StatefulSet's pod runs on another node"],
-    needs: { workers: 2 },
+    needs: { workers: 2, realPowerCut: true },
     faults: [inject('power-off-fence', { pick: 'application', of: 'stateful-set' }, undefined, 25_000)],
     expects: [
       outageDuringFault('application', 20_000, 'quorate: the fence, scheduling, and the start of a pod'),

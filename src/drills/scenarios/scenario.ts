@@ -101,6 +101,8 @@ export interface Prerequisites {
   readonly podNetwork?: 'cilium';
   /** A machine with its own clock: local machines share the host's. */
   readonly ownClock?: true;
+  /** Machines that quorate can switch off: over SSH, it only simulates a power cut. */
+  readonly realPowerCut?: true;
 }
 
 export interface Scenario {

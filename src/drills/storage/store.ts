@@ -27,6 +27,8 @@ export interface StoredScenario {
   readonly repetitions: readonly StoredRepetition[];
   /** Why it did not run. */
   readonly skipped?: string;
+  /** Part of a group such as --all, and cluster.yaml rules it out. Any other skip keeps the run from passing. */
+  readonly notApplicable?: true;
 }
 
 /** running: it has not ended, or was killed. stopped: the cluster did not come back, or --no-keep-going. */

@@ -161,7 +161,7 @@ pass no write is acknowledged without a quorum: expected &lt;= 0, measured p50 0
         <property name="title" value="A zone loses power"/>
         <property name="proves" value="loss of a zone"/>
       </properties>
-      <skipped message="it needs 3 zones; the machines of this cluster name none"/>
+      <skipped message="not applicable: it needs 3 zones; the machines of this cluster name none"/>
     </testcase>
   </testsuite>
   <testsuite name="demo fast" timestamp="2026-10-05T12:00:00.000Z" tests="4" failures="1" errors="1" skipped="0" time="1530.000">

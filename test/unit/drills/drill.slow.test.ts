@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { listScenarios, showScenario } from '../../../src/drills/catalogue.ts';
 import { forgetMachineFaults, healDrills, cleanUpDrills as removeWhatDrillsNeeded } from '../../../src/drills/heal.ts';
 import type { History } from '../../../src/drills/history/history.ts';
 import type { DrillDependencies } from '../../../src/drills/parts.ts';
@@ -178,6 +177,27 @@ describe('a run of drills', () => {
     ]);
     await drill({ ...named, beyondTolerance: true });
     expect(labels(ran)).toEqual(['etcd-kill 1', 'quorum-loss 1']);
+  });
+
+  it.each([
+    ['a named scenario needs another topology', { names: ['etcd-kill', 'zone-loss'] }, 'zone-loss'],
+    ['the machines lack what a scenario of a group needs', { all: true }, 'api-server-kill'],
+    ['a group has scenarios for another topology', { all: true, exclude: ['api-server-kill'] }, undefined],
+  ])('passes only without a skip: %s', async (_case, choice, skipped) => {
+    const whyNot: DrillDependencies['whyNot'] = async (_ctx, _tools, _observed, { name }) =>
+      name === 'api-server-kill' ? 'cp1: nft is not installed' : undefined;
+    const parts = { ...makeParts().parts, whyNot };
+    const ctx = recordingContext();
+    const { report, directory } = await drill({ parts, choice }, ctx);
+    expect(report.verdict).toBe(skipped ? 'unknown' : 'pass');
+    expect((await checkDrill('latest', { parts })).report.verdict).toBe(report.verdict);
+    expect(/--exclude ([\w-]+)/.exec(JSON.stringify(ctx.events))?.[1]).toBe(skipped);
+    const junit = readFileSync(join(directory, 'junit.xml'), 'utf8');
+    expect(junit).toContain(`failures="0" errors="${skipped ? 1 : 0}"`);
+    expect(junit.includes('<error message="skipped: ')).toBe(skipped !== undefined);
+    expect(readFileSync(join(directory, 'report.html'), 'utf8')).toContain(
+      `<h1>${skipped ? '1 of 2 drills did not run' : 'The drill passed'}</h1>`,
+    );
   });
 
   it('is impossible when nothing is left that the cluster and its machines can do', async () => {
@@ -361,31 +381,5 @@ describe('healing', () => {
     await openFaultJournal(spec.name).add(fault('1'));
     await forgetMachineFaults(recordingContext(), spec.name, 'cp1');
     expect(await openFaultJournal(spec.name).list()).toEqual([]);
-  });
-});
-
-describe('the catalogue', () => {
-  it('says what this cluster lacks, by its file, and of its machines when they are asked', async () => {
-    const { parts } = makeParts();
-    const whyNot = vi.fn(async () => 'no nft');
-    const list = async (probe: boolean) => {
-      const entries = await listScenarios(recordingContext(), spec, {
-        parts: { ...parts, whyNot },
-        drivers: () => createFakeDriver(),
-        probe,
-      });
-      return entries.map(({ skipped }) => skipped);
-    };
-    const beyond = 'this scenario causes more failures than any cluster tolerates; --beyond-tolerance runs it';
-    const lack = 'needs 3 zones, the cluster has 0';
-    expect(await list(false)).toEqual([undefined, undefined, beyond, lack]);
-    expect(whyNot).not.toHaveBeenCalled();
-    expect(await list(true)).toEqual(['no nft', 'no nft', 'no nft', lack]);
-  });
-
-  it('shows what a scenario may take away here', () => {
-    const { parts } = makeParts();
-    const { radius, skipped } = showScenario(spec, 'zone-loss', { parts });
-    expect([radius.mayHit, skipped]).toEqual([['cp1', 'cp2', 'cp3'], 'needs 3 zones, the cluster has 0']);
   });
 });

@@ -9,7 +9,7 @@ import { exitCodeOf } from './options.ts';
 export const command: CommandDefinition = {
   kind: 'DrillReport',
   description:
-    'Re-evaluates the client results of an earlier run with the checks and limits of this release. Reads only files on this host. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown.',
+    'Re-evaluates the client results of an earlier run with the checks and limits of this release. Reads only files on this host. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown or a scenario was skipped.',
   examples: [
     ['quorate drill check latest', ''],
     ['quorate drill check latest -f prod.yaml', 'the newest run of that cluster'],

@@ -22,7 +22,7 @@ import { renderBlastRadius } from './radius.ts';
 export const command: CommandDefinition = {
   kind: 'DrillReport',
   description:
-    'Shows the possible impact, asks for confirmation, and runs the scenarios one after the other. Each repetition starts and ends with a healthy cluster. Faults are healed however the run ends, also after Ctrl-C; if this host crashed, quorate drill heal heals them. A scenario that fails does not stop the others, but a cluster that does not recover does. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown.',
+    'Shows the possible impact, asks for confirmation, and runs the scenarios one after the other. Each repetition starts and ends with a healthy cluster. Faults are healed however the run ends, also after Ctrl-C; if this host crashed, quorate drill heal heals them. A scenario that fails does not stop the others, but a cluster that does not recover does. Exit codes: 0 all passed, 8 one failed, 9 the result is unknown or a scenario was skipped.',
   examples: [
     ['quorate drill run api-server-kill', 'one scenario, once'],
     ['quorate drill run --family etcd --repeat 5', 'five times each, to see how much the figures vary'],
@@ -39,8 +39,11 @@ export const command: CommandDefinition = {
   arguments: [new Argument('[scenarios...]', 'names, as shown by quorate drill list')],
   options: [
     ...DRILL_FILTER_OPTIONS,
-    new Option('--all', 'all scenarios that the cluster tolerates; with --beyond-tolerance, every scenario'),
-    new Option('--exclude <scenarios>', 'skip these scenarios: a,b').argParser(parseList),
+    new Option(
+      '--all',
+      'all scenarios that apply to the cluster; those that it cannot tolerate need --beyond-tolerance',
+    ),
+    new Option('--exclude <scenarios>', 'leave out these scenarios: a,b').argParser(parseList),
     new Option('--repeat <n>', 'repetitions of each scenario').default(1).argParser(parseRepeat),
     new Option('--seed <n>', 'make the same choices as the run with this seed (default: random)').argParser(parseSeed),
     new Option('--target <machine>', 'the machine to target, if the scenario allows a choice'),

@@ -88,15 +88,15 @@ function sumWords({ scenarios }: DrillReport): string {
 const idOf = (index: number) => `scenario-${index + 1}`;
 
 function Figures({ report }: { readonly report: DrillReport }) {
-  const { pass, fail, unknown, skipped } = countOutcomes(report);
+  const { pass, fail, unknown, skipped, notApplicable } = countOutcomes(report);
   const runs = report.scenarios.flatMap((scenario) => scenario.runs);
   const worst = worstOutage(runs);
   const { lost, acknowledged, startedAt, durationMs, environment, seed, repeat } = report;
   return (
     <section>
       <dl class="figures">
-        <Figure name="Scenarios passed" value={`${pass} of ${pass + fail + unknown}`}>
-          {skipped} skipped; counted once per profile
+        <Figure name="Scenarios passed" value={`${pass} of ${pass + fail + unknown + skipped}`}>
+          {skipped} skipped, {notApplicable} not applicable; counted once per profile
         </Figure>
         <Figure name="Acknowledged writes lost" value={formatCount(lost)} isBad={lost > 0}>
           of {formatCount(acknowledged)}, in {count(runs.length, 'repetition')}

@@ -83,6 +83,25 @@ describe('a report', () => {
     expect(report.verdict).toBe('unknown');
   });
 
+  describe('in which one scenario passes', () => {
+    const beside = (entry: StoredScenario) => ({
+      manifest: manifest({ scenarios: [stored(A), entry] }),
+      runs: [makeRun({ scenario: 'a' })],
+    });
+    const notApplicable = beside({ ...stored(B, 'needs 2 zones'), notApplicable: true });
+    // Also what earlier releases stored for every skip.
+    const skipped = beside(stored(B, 'needs 2 zones'));
+
+    it.each([
+      ['unknown', 'was skipped', [skipped]],
+      ['unknown', 'has not started', [beside(stored(B))]],
+      ['pass', 'does not apply', [notApplicable]],
+      ['unknown', 'was needed by one of two runs', [notApplicable, skipped]],
+    ])('has the verdict %s if the other %s', (verdict, _case, runs) => {
+      expect(assemble(...runs).verdict).toBe(verdict);
+    });
+  });
+
   it('puts runs together: the same scenario and profile in one, other profiles beside it', () => {
     const fast = { id: 'r2', cluster: 'quick', profile: 'fast', seed: 9, repeat: 5, environment: '8 cores' } as const;
     const report = assemble(

@@ -6,7 +6,7 @@ import type {
   DrillRunReport,
   ScenarioReport,
 } from '../../../../src/drills/judging/report-model.ts';
-import { type CheckResult, worstVerdict } from '../../../../src/drills/judging/report-model.ts';
+import { type CheckResult, verdictOfAll, worstVerdict } from '../../../../src/drills/judging/report-model.ts';
 import type { Profile } from '../../../../src/drills/scenarios/scenario.ts';
 import { type Recipe, runOf } from './fixture-run.ts';
 
@@ -43,7 +43,7 @@ export function scenarioOf(recipe: Recipe, profile: Profile): ScenarioReport {
   return { scenario: name, title, family, description, proves, profile, verdict, spreads, checks, runs };
 }
 
-/** One that does not fit the cluster. */
+/** One that was asked for, and did not run. */
 export function skippedScenario(recipe: Recipe, profile: Profile, skipped: string): ScenarioReport {
   const { name, title, family, description, proves } = recipe;
   return {
@@ -65,7 +65,6 @@ export function skippedScenario(recipe: Recipe, profile: Profile, skipped: strin
 export function reportOf(scenarios: readonly ScenarioReport[]): DrillReport {
   const counted = (name: string) =>
     scenarios.reduce((sum, { checks }) => sum + checks.reduce((more, { counts }) => more + (counts[name] ?? 0), 0), 0);
-  const ran = scenarios.flatMap(({ verdict }) => (verdict === 'skipped' ? [] : [verdict]));
   return {
     runs: ['2026-10-05T12-00-00-default', '2026-10-05T13-10-00-fast'],
     cluster: 'demo',
@@ -75,7 +74,7 @@ export function reportOf(scenarios: readonly ScenarioReport[]): DrillReport {
     durationMs: 4_325_000,
     seed: 42,
     repeat: 10,
-    verdict: worstVerdict(ran),
+    verdict: verdictOfAll(scenarios),
     acknowledged: counted('acknowledged'),
     lost: counted('lost'),
     scenarios,

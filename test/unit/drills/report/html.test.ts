@@ -21,7 +21,7 @@ describe('the HTML report', () => {
   it.each([
     ['writes are lost', sampleReport, '2 acknowledged writes lost'],
     ['all is well', greenReport, 'The drill passed'],
-    ['something failed', hostileReport, 'The drill failed'],
+    ['something failed', hostileReport, '1 of 2 drills failed'],
     ['nothing ran', () => reportOf([skippedScenario(apiServerKill, 'fast', 'no')]), 'No drill ran'],
   ])('says so when %s', (_case, report, headline) => {
     const { elements, texts } = readMarkup(renderDrillHtml(report()), 'html');

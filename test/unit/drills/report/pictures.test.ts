@@ -140,9 +140,9 @@ describe('the summary', () => {
     expect(worstOutage([])).toBeUndefined();
   });
 
-  it('ranks fail before unknown before pass before skipped', () => {
+  it('ranks fail before unknown before skipped before pass', () => {
     expect(worstOutcome(['skipped', 'pass', 'unknown', 'fail'])).toBe('fail');
-    expect(worstOutcome(['skipped', 'pass'])).toBe('pass');
+    expect(worstOutcome(['skipped', 'pass'])).toBe('skipped');
     expect(worstOutcome(['skipped'])).toBe('skipped');
   });
 });

@@ -139,7 +139,10 @@ export function sampleReport(): DrillReport {
   const recipes = [apiServerKill, etcdLeaderKill, vipHolderPowerOff, partition];
   return reportOf([
     ...recipes.map((recipe) => scenarioOf(recipe, 'default')),
-    skippedScenario(zone, 'default', 'it needs 3 zones; the machines of this cluster name none'),
+    {
+      ...skippedScenario(zone, 'default', 'it needs 3 zones; the machines of this cluster name none'),
+      notApplicable: true,
+    },
     ...recipes.map((recipe) => scenarioOf(recipe, 'fast')),
   ]);
 }
