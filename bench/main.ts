@@ -4,7 +4,7 @@ import { type Context, silentContext } from '../src/core/context.ts';
 import { QuorateError, toQuorateError } from '../src/core/errors.ts';
 import { count } from '../src/core/terminal/format.ts';
 import { describeSetup, requireQuietHost } from './host.ts';
-import { type BenchOptions, type Part, parseOptions, USAGE } from './options.ts';
+import { type BenchOptions, PARTS_WITH_TABLE, type Part, parseOptions, USAGE } from './options.ts';
 import { parseTable, renderTable } from './page.ts';
 import { runQuorate, writeClusterFile } from './quorate.ts';
 import { aroundGenerated, cellsOf, PAGE, replaceGenerated, say } from './report.ts';
@@ -35,7 +35,7 @@ async function runSeries(ctx: Context, options: BenchOptions, series: Series): P
       if (!write) continue;
       await requireQuietHost(ctx);
       // After each column, so that an interrupted run keeps what it has measured.
-      for (const part of parts) {
+      for (const part of parts.filter((one) => PARTS_WITH_TABLE.includes(one))) {
         const page = readFileSync(PAGE, 'utf8');
         const text = tableOf(series, results, part, aroundGenerated(page, part)[1]);
         writeFileSync(PAGE, replaceGenerated(page, text, part));

@@ -3,7 +3,7 @@ import { count } from '../../src/core/terminal/format.ts';
 import { describeSetup, requireQuietHost } from '../host.ts';
 import { publish } from '../report.ts';
 import { parseOptions } from './options.ts';
-import { renderGrowth, violations } from './report.ts';
+import { renderFactors, renderGrowth, violations } from './report.ts';
 import { measureSize, type Sized } from './run.ts';
 
 /** Measures what the arguments ask for, prints it and writes it into the document; the exit code. */
@@ -17,6 +17,7 @@ export async function main(args: readonly string[]): Promise<number> {
   }
   const caption = `\`make bench-growth\`, ${count(options.runs, 'round')}. ${describeSetup()}.`;
   publish('growth', `${caption}\n\n${renderGrowth(sizes)}`, options.write);
+  process.stdout.write(`${renderFactors(sizes)}\n\n`);
   const problems = violations(sizes);
   for (const problem of problems) process.stderr.write(`too much: ${problem}\n`);
   return problems.length === 0 ? 0 : 1;

@@ -1,4 +1,4 @@
-// The curve as text: the same Markdown on the terminal and in docs/reference/measurements.md.
+// The curve as Markdown, for the terminal and for docs/reference/measurements.md.
 import { table } from '../report.ts';
 import { median, worst } from '../statistics.ts';
 import type { Act, Sized } from './run.ts';
@@ -19,7 +19,6 @@ const timesOf = (acts: readonly Act[]) => acts.map(({ ms }) => ms);
 const peakOf = (acts: readonly Act[]) => worst(acts.map(({ peakBytes }) => peakBytes)) / 1e6;
 const seconds = (ms: number) => (ms / 1000).toFixed(2);
 
-/** Both tables and how they grow. */
 export function renderGrowth(sizes: readonly Sized[]): string {
   const cell = (acts: readonly Act[]) => `${seconds(median(timesOf(acts)))} (${seconds(worst(timesOf(acts)))})`;
   const header = ['machines', ...MEASURES.map((name) => `${VERB_NAMES[name]}, s`), 'peak RSS, MB'];
@@ -28,10 +27,11 @@ export function renderGrowth(sizes: readonly Sized[]): string {
     ...MEASURES.map((name) => cell(acts[name])),
     worst(MEASURES.map((name) => peakOf(acts[name]))).toFixed(0),
   ]);
-  return `${table(header, rows)}\n\n${factorTable(sizes)}`;
+  return table(header, rows);
 }
 
-function factorTable(sizes: readonly Sized[]): string {
+/** For the terminal only: the figures follow from the table of renderGrowth. */
+export function renderFactors(sizes: readonly Sized[]): string {
   const [first, last] = [sizes[0], sizes.at(-1)];
   if (first === undefined || last === undefined || first === last) return '';
   const span = `from ${first.machines} to ${last.machines}`;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { requireQuietHost } from '../../../bench/host.ts';
-import { PARTS, parseOptions } from '../../../bench/options.ts';
+import { PARTS_WITH_TABLE, parseOptions } from '../../../bench/options.ts';
 import { parseTable, renderTable } from '../../../bench/page.ts';
 import { aroundGenerated, PAGE, RIVAL, renderColumns, replaceGenerated } from '../../../bench/report.ts';
 import { allSeries } from '../../../bench/series.ts';
@@ -27,7 +27,7 @@ it('an outage is the longest gap, and unknown without two acknowledgements', () 
   expect([longestGap([0, 50, 900, 950]), longestGap([7])]).toEqual([850, Number.NaN]);
 });
 
-it.each(PARTS)('the page has a place for %s', (part) => {
+it.each(PARTS_WITH_TABLE)('the page has a place for %s', (part) => {
   expect(replaceGenerated(readFileSync(PAGE, 'utf8'), 'FIGURES', part)).toContain(
     `${part}:begin -->\n\nFIGURES\n\n<!--`,
   );
@@ -45,7 +45,7 @@ it('a busy host is refused, and one that calms down is not', async () => {
   expect(samples).toEqual([]);
 });
 
-it.each(PARTS)('the table of %s can be read and written without a change', (part) => {
+it.each(PARTS_WITH_TABLE)('the table of %s can be read and written without a change', (part) => {
   const text = aroundGenerated(readFileSync(PAGE, 'utf8'), part)[1].trim();
   const table = parseTable(text);
   const lines = (page: string) => page.split('\n').sort();

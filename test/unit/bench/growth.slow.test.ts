@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parseOptions, VERBS } from '../../../bench/growth/options.ts';
 import { perform } from '../../../bench/growth/perform.ts';
 import { enterStage } from '../../../bench/growth/players.ts';
-import { renderGrowth, violations } from '../../../bench/growth/report.ts';
+import { renderFactors, renderGrowth, violations } from '../../../bench/growth/report.ts';
 import type { Act, Sized } from '../../../bench/growth/run.ts';
 import { growthSpec, growthYaml } from '../../../bench/growth/spec.ts';
 import { setStage } from '../../../bench/growth/stage.ts';
@@ -109,9 +109,9 @@ describe('the curve', () => {
   });
 
   it('is a table with median and worst', () => {
-    const text = renderGrowth([sized(10, 500), sized(100, 900)]);
-    expect(text).toContain('| 100 | 0.90 (1.08) | 0.90 (1.08) | 0.90 (1.08) | 0.90 (1.08) | 100 |');
-    expect(text).toContain('| plan | 0.18 | 4.4 |');
+    const sizes = [sized(10, 500), sized(100, 900)];
+    expect(renderGrowth(sizes)).toContain('| 100 | 0.90 (1.08) | 0.90 (1.08) | 0.90 (1.08) | 0.90 (1.08) | 100 |');
+    expect(renderFactors(sizes)).toContain('| plan | 0.18 | 4.4 |');
   });
 });
 
