@@ -1,3 +1,4 @@
+import { basename, dirname } from 'node:path';
 import { FLANNEL_EXCLUDED_BACKENDS } from '../../src/artifacts/addons/flannel.ts';
 import { projects } from '../../src/artifacts/build/index.ts';
 import {
@@ -29,10 +30,7 @@ export function renderArtifactsPage(): string {
       '## Versions',
       ...versionsSection(versions),
       '## Binaries on the machines',
-      table(
-        ['binary', 'version', 'path'],
-        of('binary').map(({ name, version, installPath }) => [name, version, code(installPath)]),
-      ),
+      table(['binaries', 'version', 'directory'], binaryRows(of('binary'))),
       '## Container images',
       table(
         ['image', 'reference'],
@@ -66,6 +64,17 @@ export function renderArtifactsPage(): string {
       ].join('\n'),
     ],
   );
+}
+
+function binaryRows(binaries: readonly Extract<Artifact, { kind: 'binary' }>[]): readonly (readonly string[])[] {
+  const rows = new Map<string, readonly string[]>();
+  for (const { version, installPath } of binaries) {
+    const place = [version, code(dirname(installPath))];
+    const [others] = rows.get(place.join()) ?? [];
+    const name = basename(installPath);
+    rows.set(place.join(), [others === undefined ? name : `${others}, ${name}`, ...place]);
+  }
+  return [...rows.values()];
 }
 
 function versionsSection(releases: readonly string[]): readonly string[] {

@@ -25,7 +25,7 @@ export async function renderCliPage(): Promise<string> {
     return written.join('');
   };
   const below = (command: Command, path: string): Help[] => [
-    { path, text: helpOf(command) },
+    { path, text: helpOf(command).replace(COMMAND_DESCRIPTION, (text) => summarize(command, text)) },
     ...command.commands.flatMap((child) => below(child, `${path} ${child.name()}`)),
   ];
   const helps = program
@@ -43,7 +43,7 @@ export async function renderCliPage(): Promise<string> {
     );
   return page(
     'Command line',
-    '`quorate COMMAND --help` prints these texts, with examples. Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
+    'This page lists each command with its options and exit codes. Read `quorate COMMAND --help` before you use one: it has the full description, with limits and examples. Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
     [
       '## Global options',
       'Every command but `kubectl` and `hubble observe` takes these options:',
@@ -62,6 +62,16 @@ export async function renderCliPage(): Promise<string> {
 interface Help {
   readonly path: string;
   readonly text: string;
+}
+
+const COMMAND_DESCRIPTION = /(?<=^Usage: .*\n\n)\S.*(?:\n.+)*/;
+
+/** The command's summary, and the sentences of its description that scripts need. */
+function summarize(command: Command, description: string): string {
+  const sentences = description.replaceAll('\n', ' ').split(/(?<=\.) (?=[A-Z-])/);
+  const exitCodes = sentences.filter((sentence) => /\bexit(?: codes?|s with)\b/i.test(sentence));
+  const summary = `${command.summary().replace(/^./, (first) => first.toUpperCase())}.`;
+  return command.createHelp().boxWrap([summary, ...exitCodes].join(' '), WIDTH);
 }
 
 /** An option in a help text, with the lines that continue it. */
@@ -87,8 +97,8 @@ function commonest(options: readonly string[]): string {
 
 /** Shorter texts are easier to read again than to look up. */
 const LONG_TEXT = 80;
-/** The description below the usage line, or that of an option or argument. */
-const DESCRIPTION = /(?<=^Usage: .*\n\n)\S.*(?:\n.+)*|(?<=^ {2}\S+(?: \S+)* {2,})\S.*(?:\n {6,}\S.*)*/gm;
+/** The description of an option or argument. */
+const DESCRIPTION = /(?<=^ {2}\S+(?: \S+)* {2,})\S.*(?:\n {6,}\S.*)*/gm;
 
 /** A long description stands at the first command that has it. */
 function withoutRepeats(helps: readonly Help[]): readonly Help[] {

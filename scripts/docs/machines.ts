@@ -4,14 +4,14 @@ import { LOCAL_DIFFERENCES } from '../../src/spec/local-differences.ts';
 import { code, page, table } from './markdown.ts';
 
 const CHANGE: Readonly<Record<Component['change'], string>> = {
-  rolled: 'one machine at a time, rolled back on failure',
+  rolled: 'in turn',
   'in place': 'at once',
 };
 
 export function renderMachinesPage(): string {
   return page(
     'Machines',
-    'What quorate installs on the machines of a cluster. `quorate plan` compares it with cluster.yaml, and `quorate reset` removes it.',
+    'What quorate installs on the machines of a cluster. `quorate plan` compares it with cluster.yaml, and `quorate reset` removes it. "In turn" means one machine at a time, rolled back on failure.',
     [
       table(
         ['component', 'runs on', 'what it does', 'systemd units', 'updated'],
