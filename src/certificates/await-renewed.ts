@@ -51,7 +51,7 @@ export async function awaitMachine(
 }
 
 /**
- * A cluster with expired certificates recovers in minutes once they are renewed (five measured): a kubelet without an
+ * A cluster with expired certificates needs minutes to recover once they are renewed: a kubelet without an
  * API waits one minute before it starts pods, and an API server without etcd restarts.
  */
 const BACK_DEADLINE_MS = 600_000;

@@ -1,4 +1,4 @@
-// Carries out a decision of the fence watcher, as the only operator and in the cluster's history.
+// Carries out a decision of the fence watcher, under the operator lock, and records it in the cluster's history.
 
 import { changeCluster } from '../change/engine/change-cluster.ts';
 import { cutPower, fenceWarnings, releasePods, unfenceNode } from '../change/fencing/fence-node.ts';
@@ -13,7 +13,7 @@ import { timeoutSignal } from '../core/time/time-factor.ts';
 import { formatDuration } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { type Decision, decide, isAction } from './decide.ts';
-import { type Gathered, gatherEvidence } from './evidence.ts';
+import { type GatheredEvidence, gatherEvidence } from './evidence.ts';
 import { type Reporter, WATCH_VERB } from './report.ts';
 import { carryOut, type Effects } from './sequence.ts';
 import type { Sample, SampledNode } from './situation.ts';
@@ -25,7 +25,7 @@ export interface Case {
   readonly reporter: Reporter;
   readonly sample: Sample;
   readonly node: SampledNode;
-  readonly evidence: Gathered;
+  readonly evidence: GatheredEvidence;
 }
 
 /** Decides again under the lock, because another watcher may have acted. Throws LOCKED, and what the fence throws. */

@@ -4,8 +4,8 @@ import { sharedDevices } from '../change/fencing/agent.ts';
 import { describeShared } from '../change/fencing/devices.ts';
 import { readHeartbeat, watchLease } from '../change/fencing/signs-of-life.ts';
 import { type PowerReading, readSwitch } from '../change/fencing/switching.ts';
-import { seenOnAfter } from '../change/fencing/trust.ts';
-import { recordSurvivedCut, recordWrong, withoutWrong } from '../change/fencing/wrong-devices.ts';
+import { updateTrust } from '../change/fencing/trust.ts';
+import { excludeWrongDevices, recordUnchangedBootId, recordWrong } from '../change/fencing/wrong-devices.ts';
 import { lockedMachines } from '../change/records/operator-lock.ts';
 import type { Cover } from '../cluster/fencing/fence-watcher.ts';
 import { mapLimit } from '../core/concurrency.ts';
@@ -15,7 +15,7 @@ import { findByName } from '../core/per-object.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { isExplained, NEEDS_PERSON } from './decide.ts';
+import { isDownOnPurpose, NEEDS_PERSON } from './decide.ts';
 import { whyCutOff } from './evidence.ts';
 import type { Reporter } from './report.ts';
 import type { Sample, SampledNode } from './situation.ts';
@@ -50,7 +50,7 @@ export class Checks {
     const shared = await sharedDevices(fleet.spec);
     await mapLimit([...names], PARALLEL, async (name) => {
       const node = findByName(nodes, name);
-      if (node !== undefined) await checkCut(ctx, sample, node);
+      if (node !== undefined) await checkBootIdAfterPowerOff(ctx, sample, node);
       if (node !== undefined && (!node.isReady || node.isFenced)) return;
       const group = shared.find((machines) => machines.includes(name));
       if (node !== undefined && group === undefined) this.#note(name, await checkNode(ctx, sample, node));
@@ -69,14 +69,14 @@ export class Checks {
 
   cover({ fleet, nodes }: Sample): Cover {
     const cutOff = whyCutOff(fleet, (name) => this.#results.get(name)?.isLoggedIn !== false);
-    const unfenceable = nodes.filter((node) => !isExplained(node) && NEEDS_PERSON.has(node.refused.at(-1) ?? ''));
+    const unfenceable = nodes.filter((node) => !isDownOnPurpose(node) && NEEDS_PERSON.has(node.refused.at(-1) ?? ''));
     const covered = nodes.filter((node) => {
       const result = this.#results.get(node.name);
       return result?.isLoggedIn && result.canSwitch && node.trusted.length > 0 && !unfenceable.includes(node);
     });
     const failed = [...this.#results].filter(([name, { problems }]) => {
       const node = findByName(nodes, name);
-      const isInRepair = node !== undefined && !node.isReady && isExplained(node);
+      const isInRepair = node !== undefined && !node.isReady && isDownOnPurpose(node);
       return problems.length > 0 && !isInRepair;
     });
     return {
@@ -104,17 +104,17 @@ async function checkLogin(ctx: Context, fleet: Fleet, name: string, problems: re
   }
 }
 
-/** A machine that was only cut off from the network can return in the boot that its device claims to have ended. */
-async function checkCut(ctx: Context, { fleet, records }: Sample, node: SampledNode): Promise<void> {
+/** A machine that returns with its old boot ID never lost power, so the device that reported "off" is wrong. */
+async function checkBootIdAfterPowerOff(ctx: Context, { fleet, records }: Sample, node: SampledNode): Promise<void> {
   if (node.unreachableMs !== undefined || records.get('cut', node.name)?.bootId !== node.bootId) return;
   const vitals = await readVitals(ctx, fleet, node.name);
-  if (vitals !== undefined) await recordSurvivedCut(records, node.name, vitals.bootId);
+  if (vitals !== undefined) await recordUnchangedBootId(records, node.name, vitals.bootId);
 }
 
 async function checkNode(ctx: Context, sample: Sample, node: SampledNode): Promise<Result> {
   const { fleet, kube, records, nowMs } = sample;
   const { name, observed } = node;
-  const { usable, whyWrong } = withoutWrong(records, name, node.switches);
+  const { usable, whyWrong } = excludeWrongDevices(records, name, node.switches);
   const readings = new Map<string, PowerReading>();
   const problems: string[] = [];
   for (const one of usable) {
@@ -130,7 +130,7 @@ async function checkNode(ctx: Context, sample: Sample, node: SampledNode): Promi
     (await watchLease(ctx, kube, observed, await readHeartbeat(kube, name))) !== undefined;
   const isAlive = login.isLoggedIn || ([...readings.values()].includes('off') && (await renewsLease()));
   const before = records.get('trust', name)?.seenOnMs ?? {};
-  const seenOnMs = seenOnAfter(before, { nowMs, readings, isAlive });
+  const seenOnMs = updateTrust(before, { nowMs, readings, isAlive });
   if (!isDeepStrictEqual(before, seenOnMs)) await records.write('trust', name, { seenOnMs });
   const proofs: Record<string, string> = {};
   for (const one of isAlive ? usable : []) {

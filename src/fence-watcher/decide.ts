@@ -28,26 +28,26 @@ export interface WatchedNode {
   readonly bootId: string;
   /** When a watcher saw it back from a boot that nobody had planned. */
   readonly unplannedBootMs?: number;
-  /** When its devices were last seen in a long outage of their own, during this outage of the node. */
+  /** When its fence devices were last unreachable for long, during this outage of the node. */
   readonly devicesDownMs?: number;
   /** When a watcher asked it for a clean reboot, if it has not been Ready since. */
   readonly rebootMs?: number;
   readonly isCordoned: boolean;
   readonly isFenced: boolean;
-  /** If quorate has fenced it. */
+  /** The boot ID at which quorate fenced it. */
   readonly fencedBoot?: string;
-  /** Its kubelet has announced the end of this boot. */
+  /** Its kubelet has announced a shutdown since the last boot. */
   readonly wasShutDown: boolean;
   /** What quorate can do with its power. */
   readonly control: 'none' | 'untrusted' | 'off' | 'off-and-on';
   /** Why some of its devices are never used. */
   readonly whyWrong?: string;
   readonly progress?: Progress;
-  /** What has been reported since it last worked. */
+  /** The reasons for refusals that have been reported since it was last Ready. */
   readonly refused: readonly string[];
 }
 
-/** From a read of the API, which needs etcd's quorum. */
+/** What the watcher reads from the API in each round. The read needs etcd's quorum. */
 export interface Situation {
   readonly nowMs: number;
   readonly afterMs: number;
@@ -56,9 +56,9 @@ export interface Situation {
   readonly nodes: readonly WatchedNode[];
 }
 
-/** What takes commands to find out. */
+/** What the watcher learns from machines and devices, once it suspects a node. */
 export interface Evidence {
-  /** Why the watcher cannot be sure to act with a majority. */
+  /** Why the watcher may be on the minority side of a partition. */
   readonly noQuorum?: string;
   readonly otherRun?: string;
   /** Without voters if the node has no etcd member. */
@@ -115,7 +115,7 @@ export interface Refusal {
 export interface Fence {
   readonly action: 'fence';
   readonly restarts: boolean;
-  /** Another watcher has cut the power, and has counted that. */
+  /** Another watcher has cut the power, and has already counted the restart. */
   readonly isCounted: boolean;
 }
 
@@ -129,8 +129,8 @@ export function isAction(decision: Decision): decision is Action {
   return !['wait', 'check', 'refuse'].includes(decision.action);
 }
 
-/** Somebody knows why the node is down, so its loss says nothing about the others. */
-export function isExplained({ isCordoned, isFenced, wasShutDown, refused }: WatchedNode): boolean {
+/** A node that was cordoned, fenced or shut down is no sign of a wider outage. */
+export function isDownOnPurpose({ isCordoned, isFenced, wasShutDown, refused }: WatchedNode): boolean {
   return isCordoned || isFenced || wasShutDown || refused.includes('stopped');
 }
 
@@ -141,7 +141,7 @@ const STOPPED = refuse('stopped', 'somebody has shut it down');
 
 /** Without `evidence`, it never returns an action. */
 export function decide(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
-  // A machine whose power has returned gets the whole time.
+  // If the power has returned, the shorter wait for a machine that is off no longer applies.
   if (node.isSeenOff && evidence !== undefined && evidence.power !== 'off')
     return decide(situation, { ...node, isSeenOff: false }, evidence);
   const next = nextStep(situation, node);
@@ -155,7 +155,7 @@ export function decide(situation: Situation, node: WatchedNode, evidence?: Evide
 
 type Step = Decision | ((evidence: Evidence) => Decision);
 
-export const isOpen = (progress?: Progress): progress is Progress =>
+export const isInProgress = (progress?: Progress): progress is Progress =>
   progress !== undefined && progress.phase !== 'finished';
 
 function isLost({ afterMs }: Situation, { unreachableMs, isSeenOff = false }: WatchedNode): boolean {
@@ -164,7 +164,7 @@ function isLost({ afterMs }: Situation, { unreachableMs, isSeenOff = false }: Wa
 
 function nextStep(situation: Situation, node: WatchedNode): Step {
   const { progress } = node;
-  if (isOpen(progress)) {
+  if (isInProgress(progress)) {
     if (node.fencedBoot === progress.bootId) return afterFence(situation, node, progress);
     // Somebody has removed the taint, or has started the machine.
     if (progress.phase === 'awaiting-boot' || progress.bootId !== node.bootId) return () => CLOSE;
@@ -177,7 +177,7 @@ function nextStep(situation: Situation, node: WatchedNode): Step {
 
 function afterFence({ nowMs, bootMs }: Situation, node: WatchedNode, { phase, restarts, bootId, at }: Progress): Step {
   if (node.isReady && node.bootId !== bootId) return () => ({ action: 'unfence' });
-  // Before `powered-off`, the taint is a person's, who may be working on the machine.
+  // The watcher taints only after `powered-off`. An earlier taint is from a person, who may work on the machine.
   if (!restarts || phase === 'powering-off') return WAIT;
   if (phase === 'powered-off') return ({ power }) => whyNotSwitch(power) ?? { action: 'start' };
   if (nowMs - Date.parse(at) < bootMs) return WAIT;
@@ -212,7 +212,11 @@ function whyNotStopRunning(situation: Situation, { fault }: WatchedNode): Refusa
 function whyWaitFor({ nowMs, bootMs }: Situation, others: readonly WatchedNode[]): Refusal | undefined {
   const restarting = others.find(
     ({ progress, isFenced, isCordoned }) =>
-      isFenced && !isCordoned && isOpen(progress) && progress.restarts && nowMs - Date.parse(progress.at) < bootMs,
+      isFenced &&
+      !isCordoned &&
+      isInProgress(progress) &&
+      progress.restarts &&
+      nowMs - Date.parse(progress.at) < bootMs,
   );
   return restarting && refuse('one-at-a-time', `${restarting.name} has not returned yet`);
 }
@@ -220,7 +224,7 @@ function whyWaitFor({ nowMs, bootMs }: Situation, others: readonly WatchedNode[]
 function fenceOrRefuse(situation: Situation, node: WatchedNode, evidence: Evidence): Decision {
   const { name, progress } = node;
   const { signs, votes, power } = evidence;
-  if (signs.length > 0 && isOpen(progress)) return CLOSE;
+  if (signs.length > 0 && isInProgress(progress)) return CLOSE;
   const { allowed, reason } = mayDisrupt(votes, { kind: 'restart', machine: name });
   if (!allowed) return refuse('voter', `the quorum needs its vote: ${reason}`);
   const instead =
@@ -230,17 +234,17 @@ function fenceOrRefuse(situation: Situation, node: WatchedNode, evidence: Eviden
     whyBooting(situation, node, evidence) ??
     insteadOfPowerCut(situation, node, evidence);
   if (instead !== undefined) return instead;
-  if (isOff(power) && isOpen(progress))
+  if (isOff(power) && isInProgress(progress))
     return { action: 'fence', restarts: progress.restarts, isCounted: progress.phase === 'powered-off' };
   // A machine that is found off may be under repair, so it stays off.
   const restarts = node.control === 'off-and-on' && power !== 'off';
   if (!isOff(power) && recentFailures(node, situation.nowMs).length >= MAX_FAILURES)
     return refuse('attempts', `${MAX_FAILURES} attempts to switch it off have failed within a day`);
-  const wornOut = restarts && node.rebootMs === undefined ? whyWornOut(situation, node) : undefined;
-  return wornOut ?? { action: 'fence', restarts, isCounted: false };
+  const tooManyRestarts = restarts && node.rebootMs === undefined ? whyNoMoreRestarts(situation, node) : undefined;
+  return tooManyRestarts ?? { action: 'fence', restarts, isCounted: false };
 }
 
-function whyWornOut({ nowMs }: Situation, { progress, refused }: WatchedNode): Refusal | undefined {
+function whyNoMoreRestarts({ nowMs }: Situation, { progress, refused }: WatchedNode): Refusal | undefined {
   if (recentRestarts(progress, nowMs).length < MAX_RESTARTS && !refused.includes('gave-up')) return undefined;
   return refuse('gave-up', `it has failed again after ${MAX_RESTARTS} restarts within a day`);
 }
@@ -268,7 +272,7 @@ function insteadOfPowerCut(situation: Situation, node: WatchedNode, evidence: Ev
     return refuse('booting', `it booted ${formatDuration(vitals.uptimeMs)} ago, ${grace} to become Ready`);
   if (renewsLease && vitals.overload !== undefined)
     return refuse('busy', `it is NotReady under ${vitals.overload}, and its kubelet renews its Lease`);
-  return rebootMs === undefined ? (whyWornOut(situation, node) ?? { action: 'reboot' }) : undefined;
+  return rebootMs === undefined ? (whyNoMoreRestarts(situation, node) ?? { action: 'reboot' }) : undefined;
 }
 
 function signsOfLife(node: WatchedNode, { signs, votes }: Evidence): readonly string[] {
@@ -289,7 +293,7 @@ function whyNotSwitch(power: PowerReading): Refusal | undefined {
   return power === 'stopped' ? STOPPED : undefined;
 }
 
-/** A server in POST looks like one that hangs. Only its surroundings show that its power has just returned. */
+/** A server in POST looks like one that hangs. Only its devices and peers show that the power has just returned. */
 function whyBooting({ nodes, nowMs, bootMs }: Situation, node: WatchedNode, evidence: Evidence): Refusal | undefined {
   const { power, heartbeatMs = 0 } = evidence;
   if (isOff(power)) return undefined;
@@ -305,12 +309,12 @@ function whyBooting({ nodes, nowMs, bootMs }: Situation, node: WatchedNode, evid
 
 const hasZones = (nodes: readonly WatchedNode[]): boolean => new Set(nodes.flatMap(({ zone }) => zone ?? [])).size > 1;
 
-/** Workers are also counted alone, because a zone's control plane would make room for a worker of another zone. */
+/** Workers are also counted alone: otherwise a zone's control plane would raise the limit for lost workers. */
 function whyTooMany(nodes: readonly WatchedNode[]): string | undefined {
   const workers = nodes.filter(({ isWorker }) => isWorker);
   for (const [noun, group] of [['workers', workers] as const, ['nodes', nodes] as const]) {
     const unreachable = group.filter(({ unreachableMs }) => unreachableMs !== undefined);
-    const lost = unreachable.filter((node) => !isExplained(node)).length;
+    const lost = unreachable.filter((node) => !isDownOnPurpose(node)).length;
     if (lost <= 1) continue;
     if (unreachable.length === group.length) return `all ${group.length} ${noun} are unreachable`;
     const sizes = new Map<string, number>();

@@ -9,11 +9,11 @@ import { clusterView, runsEtcd } from '../cluster/view/view.ts';
 import type { Context } from '../core/context.ts';
 import { findByName } from '../core/per-object.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { type Evidence, isOpen } from './decide.ts';
+import { type Evidence, isInProgress } from './decide.ts';
 import type { Sample, SampledNode } from './situation.ts';
 import { readVitals } from './vitals.ts';
 
-export interface Gathered extends Evidence, Responding {
+export interface GatheredEvidence extends Evidence, Responding {
   /** The machines that hold the operator lock. */
   readonly observed: Observation;
 }
@@ -31,8 +31,8 @@ export async function gatherEvidence(
   ctx: Context,
   { fleet, kube, nodes }: Sample,
   node: SampledNode,
-  before?: Gathered,
-): Promise<Gathered> {
+  before?: GatheredEvidence,
+): Promise<GatheredEvidence> {
   const { spec } = fleet;
   const machine = findByName(spec.machines, node.name);
   const isVoter = machine !== undefined && runsEtcd(spec, machine);
@@ -41,8 +41,8 @@ export async function gatherEvidence(
     const { unreachableMs, fault } = findByName(nodes, name) ?? {};
     return unreachableMs === undefined && fault === undefined;
   });
-  // A login would wait for a hung disk, and Kubernetes hears from this machine anyway.
-  const isKnownToRun = node.unreachableMs === undefined && !isOpen(node.progress);
+  // A login would wait for a hung disk, and the node's Lease already shows that the machine runs.
+  const isKnownToRun = node.unreachableMs === undefined && !isInProgress(node.progress);
   const [observed, answers, responding, vitals] = await Promise.all([
     observe(ctx, { ...fleet, machines }, { parts: isVoter ? ['etcd'] : [], skipPins: true }),
     node.isFenced || isKnownToRun ? [] : machineSigns(ctx, fleet, node.observed, true),

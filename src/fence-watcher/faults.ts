@@ -60,7 +60,7 @@ export class Faults {
       const due = dueFault(nowMs, node, times, limits);
       if (due === undefined) continue;
       const { limitMs, ...fault } = due;
-      // Machines recover from a shared fault one by one, and the last must not look like the only one.
+      // Machines recover from a shared fault one by one, so recent faults of other nodes count too.
       const others = timed.filter((other) => other.node !== node && nowMs - other.times.suspectMs < limitMs);
       faults.set(node.name, { ...fault, sharedWith: others.map((other) => other.node.name) });
     }
@@ -77,13 +77,13 @@ export class Faults {
     if (disks !== undefined) times.diskReadMs = nowMs;
     const isStalled = stalledDisk(disks) !== undefined;
     const isDiskLost = disks === undefined && nowMs - times.diskReadMs < LOST_DISK_MS;
-    if (isReady || (isHeldUp(node) && deadDisk(disks) === undefined)) times.excusedMs = nowMs;
+    if (isReady || (hasSlowOrFullDisk(node) && deadDisk(disks) === undefined)) times.excusedMs = nowMs;
     if (!isReady || isStalled || isDiskLost) times.suspectMs = nowMs;
     return times;
   }
 }
 
-function isHeldUp({ hasDiskPressure, disks = [] }: Symptoms): boolean {
+function hasSlowOrFullDisk({ hasDiskPressure, disks = [] }: Symptoms): boolean {
   const isLate = ({ state, latencyMs }: DiskWrites) => state !== 'ok' || latencyMs >= SLOW_WRITE_MS;
   return hasDiskPressure || disks.some(isLate);
 }

@@ -12,7 +12,7 @@ const METRIC_DEADLINE_MS = 10_000;
 const PUBLISH = renderScript(publishHeartbeat);
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function beat(ctx: Context, { fleet, kube, afterMs }: Sample, cover: Cover): Promise<void> {
+export async function publishWatcherState(ctx: Context, { fleet, kube, afterMs }: Sample, cover: Cover): Promise<void> {
   await renewWatcherLease(kube, { holder: operatorName(), afterSeconds: Math.ceil(afterMs / 1000), ...cover });
   if (!fleet.spec.fencing?.expectWatcher || !fleet.spec.monitoring.enabled) return;
   const failed = cover.problems.map(({ node }) => node);

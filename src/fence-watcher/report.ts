@@ -1,4 +1,4 @@
-// Tells what the fence watcher did and refused: to its operator, in Events on the Node, and in the cluster's history.
+// Reports what the fence watcher did and refused: to its operator, in Events on the Node, and in the cluster's history.
 
 import { confirmHint } from '../change/fencing/switching.ts';
 import { operatorName, recordMoment } from '../change/records/history.ts';

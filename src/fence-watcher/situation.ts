@@ -1,9 +1,9 @@
-// Reads what the fence watcher decides from in every round, and times what it sees.
+// Reads the nodes and records for each round of the fence watcher, and times the outages.
 
 import { powerSwitchesOf, trustedNow } from '../change/fencing/power.ts';
 import type { ReadRecords, Records } from '../change/fencing/records.ts';
 import type { PowerReading, PowerSwitch } from '../change/fencing/switching.ts';
-import { withoutWrong } from '../change/fencing/wrong-devices.ts';
+import { excludeWrongDevices } from '../change/fencing/wrong-devices.ts';
 import { fencedBootOf, isFenced, isUnreachable } from '../cluster/fencing/fence.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import { readDiskWrites } from '../cluster/machines/disk-writes.ts';
@@ -17,12 +17,12 @@ import { timeoutSignal } from '../core/time/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { DiskWrites } from '../node/facts/disk-writes.ts';
 import { bootTimeMs, unhealthyLimits } from '../spec/settings/fencing.ts';
-import { isExplained, type Situation, type WatchedNode } from './decide.ts';
+import { isDownOnPurpose, type Situation, type WatchedNode } from './decide.ts';
 import { Faults, type Symptoms } from './faults.ts';
 
 /** In the Ready condition, until Kubernetes marks the node unreachable (kubelet, nodeshutdown). */
 const SHUTTING_DOWN = 'node is shutting down';
-/** Devices that are away for longer may have lost their power, and not just a request. */
+/** A device that is unreachable for longer than this may have lost its own power. */
 const DEVICE_OUTAGE_MS = 60_000;
 /** A device may take one session at a time, so an early request must end before the regular one. */
 const EARLY_STATUS_MS = 10_000;
@@ -40,7 +40,7 @@ export interface SampledNode extends WatchedNode {
   readonly trusted: readonly PowerSwitch[];
 }
 
-/** Times outages by this host's monotonic clock, and only while it sees them. */
+/** Times outages by this host's monotonic clock, and only while the API can be read. */
 export class Sampler {
   readonly #unreachableSince = new Map<string, number>();
   readonly #deviceOutages = new Map<string, { readonly sinceMs?: number; readonly downMs?: number }>();
@@ -80,7 +80,7 @@ export class Sampler {
   async readDisks(ctx: Context, { fleet, nodes }: Sample): Promise<void> {
     if (fleet.spec.fencing?.unhealthy === undefined) return;
     await mapLimit(nodes, MACHINES_AT_ONCE, async (node) => {
-      const isAsked = !isExplained(node) && findByName(fleet.machines, node.name) !== undefined;
+      const isAsked = !isDownOnPurpose(node) && findByName(fleet.machines, node.name) !== undefined;
       if (isAsked) this.#disks.set(node.name, await readDiskWrites(ctx, fleet, node.name));
       else this.#disks.delete(node.name);
     });
@@ -88,7 +88,7 @@ export class Sampler {
 
   /** For later samples: asks the first trusted device of each node that is unreachable for `offAfterMs`, once. */
   async readPowerEarly(ctx: Context, { nodes }: Sample, offAfterMs: number): Promise<void> {
-    const due = nodes.filter((node) => (node.unreachableMs ?? -1) >= offAfterMs && !isExplained(node));
+    const due = nodes.filter((node) => (node.unreachableMs ?? -1) >= offAfterMs && !isDownOnPurpose(node));
     await mapLimit(due, MACHINES_AT_ONCE, async ({ name, trusted: [device] }) => {
       if (device === undefined || this.#earlyReadings.has(name)) return;
       const reading = { isOff: false };
@@ -124,7 +124,7 @@ export class Sampler {
         unplannedBootMs: await trackBoot(node, records),
       });
     }
-    const symptoms = watched.filter((node) => !isExplained(node)).map((node) => this.#symptoms(node));
+    const symptoms = watched.filter((node) => !isDownOnPurpose(node)).map((node) => this.#symptoms(node));
     const faults = this.#faults.update(performance.now(), symptoms, unhealthyLimits(fleet.spec));
     const nodes = watched.map((node) => ({ ...node, fault: faults.get(node.name) }));
     return { fleet, kube, records, nodes, nowMs: Date.now(), afterMs: this.#afterMs, bootMs };
@@ -169,7 +169,7 @@ async function trackBoot(node: ObservedNode, records: Records): Promise<number |
 function watchedNode(fleet: Fleet, node: ObservedNode, records: Records): Omit<SampledNode, 'wasShutDown'> {
   const { name } = node;
   const machine = findByName(fleet.spec.machines, name);
-  // Without a login, a machine that is not in cluster.yaml would lack a sign of life.
+  // A machine outside cluster.yaml is never switched: the watcher cannot log in to check that it is dead.
   const switches = machine === undefined ? [] : powerSwitchesOf(fleet, node);
   const trusted = trustedNow(switches, node, records);
   return {
@@ -182,7 +182,7 @@ function watchedNode(fleet: Fleet, node: ObservedNode, records: Records): Omit<S
     isFenced: isFenced(node),
     fencedBoot: fencedBootOf(node),
     control: switches.length === 0 ? 'none' : controlBy(trusted),
-    whyWrong: withoutWrong(records, name, switches).whyWrong,
+    whyWrong: excludeWrongDevices(records, name, switches).whyWrong,
     progress: records.get('progress', name),
     refused: records.get('refused', name)?.reasons ?? [],
     observed: node,

@@ -14,10 +14,10 @@ import { formatDuration, sleep, throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { act } from './act.ts';
 import { Checks } from './checks.ts';
-import { Chore } from './chore.ts';
 import { type Decision, decide, isAction } from './decide.ts';
 import { gatherEvidence } from './evidence.ts';
-import { beat } from './heartbeat.ts';
+import { publishWatcherState } from './heartbeat.ts';
+import { PeriodicTask } from './periodic-task.ts';
 import { Reporter, type WatchReport } from './report.ts';
 import { type Sample, type SampledNode, Sampler } from './situation.ts';
 
@@ -25,7 +25,7 @@ const ROUND_MS = 2_000;
 const BEAT_MS = 10_000;
 const DISKS_MS = 10_000;
 const CHECKS_MS = 60_000;
-/** Larger clusters are read less often, but within the time that a node shows its shutdown. */
+/** Larger clusters are read less often, but often enough to see a kubelet announce its shutdown. */
 const MACHINES_AT_FULL_PACE = 100;
 const MAX_STRETCH = 5;
 /** Between two examinations of a node. It doubles with each action that fails. */
@@ -38,7 +38,7 @@ export interface WatchOptions {
   /** A shorter time for a machine that its device reports as off. */
   readonly offAfterMs?: number;
   readonly isDryRun: boolean;
-  /** Called again and again, so that an edit of cluster.yaml applies. While it throws, nothing is fenced. */
+  /** Called every BEAT_MS, so that an edit of cluster.yaml applies. While it throws, nothing is fenced. */
   open(): Promise<Fleet>;
   connect(ctx: Context, fleet: Fleet): Promise<KubeClient>;
   onReport(report: WatchReport): void;
@@ -55,7 +55,12 @@ class Watcher {
   readonly #sampler: Sampler;
   readonly #reporter: Reporter;
   readonly #checks: Checks;
-  readonly #chores = { round: new Chore(), checks: new Chore(), disks: new Chore(), power: new Chore() };
+  readonly #tasks = {
+    round: new PeriodicTask(),
+    checks: new PeriodicTask(),
+    disks: new PeriodicTask(),
+    power: new PeriodicTask(),
+  };
   readonly #pauses = new Map<string, { readonly untilMs: number; readonly failures: number }>();
   #fleet: Fleet | undefined;
   #kube: KubeClient | undefined;
@@ -72,15 +77,15 @@ class Watcher {
 
   /** Nodes are read also while a round waits for a device, so that no shutdown and no heartbeat is missed. */
   async run(): Promise<void> {
-    const { round, checks, disks, power } = this.#chores;
+    const { round, checks, disks, power } = this.#tasks;
     const { offAfterMs } = this.#options;
     while (!this.#ctx.signal.aborted) {
-      // A sample from before the end of a chore lacks what that chore has recorded.
-      const idle = Object.values(this.#chores).filter(({ isRunning }) => !isRunning);
+      // A sample from before the end of a task lacks what that task has recorded.
+      const idle = Object.values(this.#tasks).filter(({ isRunning }) => !isRunning);
       const sample = await this.#poll().catch((error: unknown) => this.#pause(error));
       const stretch = Math.min(MAX_STRETCH, Math.max(1, (this.#fleet?.machines.length ?? 0) / MACHINES_AT_FULL_PACE));
-      const start = (chore: Chore, intervalMs: number, work: (ctx: Context) => Promise<void>): void => {
-        if (idle.includes(chore)) chore.startIfDue(intervalMs * stretch, () => this.#orPause(work));
+      const start = (task: PeriodicTask, intervalMs: number, work: (ctx: Context) => Promise<void>): void => {
+        if (idle.includes(task)) task.startIfDue(intervalMs * stretch, () => this.#orPause(work));
       };
       if (sample !== undefined) {
         start(round, 0, (ctx) => this.#round(ctx, sample));
@@ -90,7 +95,7 @@ class Watcher {
       }
       await sleep(ROUND_MS * stretch, this.#ctx).catch(() => {});
     }
-    await Promise.all(Object.values(this.#chores).map((chore) => chore.finished()));
+    await Promise.all(Object.values(this.#tasks).map((task) => task.finished()));
     await this.#release().catch(() => {});
   }
 
@@ -108,7 +113,7 @@ class Watcher {
     // An edit may have changed the endpoint or a device.
     this.#fleet = fleet;
     this.#kube = undefined;
-    this.#chores.checks.makeDue();
+    this.#tasks.checks.makeDue();
     return fleet;
   }
 
@@ -123,7 +128,7 @@ class Watcher {
     const isDue = nowMs - this.#beatMs >= BEAT_MS;
     if (isDue) await this.#reopen();
     const sample = await this.#sample();
-    if (isDue && !this.#options.isDryRun) await beat(this.#ctx, sample, this.#checks.cover(sample));
+    if (isDue && !this.#options.isDryRun) await publishWatcherState(this.#ctx, sample, this.#checks.cover(sample));
     if (isDue) this.#beatMs = nowMs;
     if (this.#state !== 'watching') await this.#resume(sample);
     return sample;
@@ -163,14 +168,14 @@ class Watcher {
       this.#pauses.delete(node.name);
       await this.#reporter.recovered(sample, node);
     }
-    // One node in a round, because its evidence outdates the sample. Nodes take turns, so fences precede restarts.
+    // One node in a round, because examining it outlasts the sample. Nodes take turns, so fences precede restarts.
     const dueMs = ({ name }: SampledNode) => this.#pauses.get(name)?.untilMs ?? 0;
     const suspects = decisions.flatMap(({ action, node }) => (action === 'check' ? node : []));
     const [node] = suspects.sort((a, b) => dueMs(a) - dueMs(b));
     if (node === undefined || performance.now() < dueMs(node)) return;
     const decision = await this.#examine(ctx, sample, node);
     if (decision.action === 'refuse') await this.#reporter.refusals(sample, [{ ...decision, node }]);
-    if (decision.action === 'unfence') this.#chores.checks.makeDue();
+    if (decision.action === 'unfence') this.#tasks.checks.makeDue();
   }
 
   async #examine(ctx: Context, sample: Sample, node: SampledNode): Promise<Decision> {

@@ -10,8 +10,8 @@ interface FailoverTimings {
   readonly etcdHeartbeatMs: number;
   readonly etcdElectionMs: number;
   /**
-   * How long an API server waits for etcd before it reports that it is not ready. Absent: upstream's 2 s, with which
-   * load balancers kept using an API server for up to 4 s after its member had died (measured).
+   * How long an API server waits for etcd before it reports that it is not ready. Absent: upstream's 2 s. Load
+   * balancers keep using an API server whose member has died until their checks have failed.
    */
   readonly etcdReadyCheckTimeout?: string;
   /** HAProxy's interval between health checks. */

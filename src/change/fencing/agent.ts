@@ -44,7 +44,7 @@ export async function setPower(ctx: Context, spec: ClusterSpec, device: FenceDev
 async function runAgent(ctx: Context, spec: ClusterSpec, device: FenceDevice, action: Action) {
   const program = await requireProgram(device.agent, 'fence-agents');
   const known = await readParameters(ctx, program, device);
-  // Some agents only check whether a switch such as ssl_insecure is there.
+  // Some agents take any value of a flag such as ssl_insecure for true, so a false flag is left out.
   const given = Object.entries(device.options)
     .filter(([name, value]) => !(known.get(name) && FALSE.test(value)))
     .map(([name, value]) => `${name}=${name === 'identity_file' ? entryPath(spec, value) : value}`);
@@ -74,14 +74,14 @@ function sessionsOf(device: FenceDevice, parameters: ReadonlyMap<string, boolean
   return found;
 }
 
-/** The agent's parameters, and whether each is a switch that is off by default. Agents ignore unknown ones. */
+/** The agent's parameters, and whether each is a flag that defaults to false. Agents ignore unknown options. */
 async function readParameters(
   ctx: Context,
   program: string,
   device: FenceDevice,
 ): Promise<ReadonlyMap<string, boolean>> {
   const { stdout } = await runCommand(ctx, [program, '-o', 'metadata'], { env: AGENT_ENV, allowFailure: true });
-  // Agents that cut a machine off its storage have no reboot.
+  // Storage fencing agents lack the action reboot, and do not switch power.
   if (!['on', 'off', 'reboot', 'status'].every((action) => stdout.includes(`<action name="${action}"`)))
     throw deviceError(device, 'does not switch power', 'use an agent such as fence_ipmilan or fence_redfish');
   const found = [...stdout.matchAll(/<parameter name="(\w+)".*?<content ([^>]*)>/gs)];
@@ -138,14 +138,14 @@ export function describeDevice(device: FenceDevice): string {
 
 const USUAL_PORTS = ['22', '443', '623', '8006'];
 
-/** Groups of machines that name one device. It would report "off" for a machine that runs. */
+/** Groups of machines that share a device. Such a device can report "off" while one of its machines runs. */
 export async function sharedDevices(spec: ClusterSpec): Promise<readonly (readonly string[])[]> {
   const users = new Map<string, string[]>();
   for (const [name, device] of allFenceDevices(spec)) {
     const { host = '', plugs } = placeOf(device);
     const { ipport = '', systems_uri = '', target, status_file } = device.options;
     const address = (host && (await lookup(host, 4).catch(() => undefined))?.address) || host.toLowerCase();
-    // Not by agent: one BMC speaks both IPMI and Redfish.
+    // The key omits the agent, because one BMC speaks both IPMI and Redfish.
     const place = [address, USUAL_PORTS.includes(ipport) ? '' : ipport, systems_uri.replace(/\/$/, '')];
     for (const plug of plugs.length === 0 ? [''] : new Set(plugs)) {
       const key = JSON.stringify([...place, target, status_file, plug]);

@@ -16,7 +16,7 @@ function deviceIdOf({ agent, options }: FenceDevice): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
 
-/** `driver`: of a local machine. */
+/** A switch for each fence device of the machine. `driver` is the driver's switch, if the machine is local. */
 export function deviceSwitches(spec: ClusterSpec, name: string, driver?: PowerSwitch): readonly PowerSwitch[] {
   return devicesOf(spec, name).map((device) => {
     const title = describeDevice(device);

@@ -35,12 +35,12 @@ import {
   switchOff,
   WrongOffError,
 } from './switching.ts';
-import { recordSurvivedCut, recordWrong, withoutWrong, wrongDeviceHint } from './wrong-devices.ts';
+import { excludeWrongDevices, recordUnchangedBootId, recordWrong, wrongDeviceHint } from './wrong-devices.ts';
 
 const PARALLEL = 8;
-/** For a machine that is booting. */
+/** How long unfencing waits for a machine that is still booting. */
 const RETURN_DEADLINE_MS = 300_000;
-/** The machine that a wrong device has switched off may have served the API. */
+/** A wrong device may have switched off a control plane, so the API may need time to fail over. */
 const FAILOVER_DEADLINE_MS = 60_000;
 
 /** Who says that the machine is off: its power switch, or the operator. */
@@ -49,7 +49,7 @@ export type FenceEvidence = PowerSwitch['evidence'] | 'operator';
 export interface FenceOptions {
   /** The operator has seen that the machine is off, so the power command is not needed. */
   readonly isKnownOff?: boolean;
-  /** Called before any change. For `operator` and an untrusted device, it must get the evidence. Throws to decline. */
+  /** Called before any change; throws to decline. Without a trusted switch, a person must confirm the name. */
   readonly confirm: (
     evidence: FenceEvidence,
     pods: readonly string[],
@@ -91,7 +91,7 @@ export async function fenceNode(
   // `machine kill` cuts the power of a local machine.
   const all = isKnownOff ? [] : powerSwitchesOf(fleet, node).filter(({ evidence }) => evidence !== 'driver');
   const isLocal = all.length === 0 && (await isOffByDriver(ctx, fleet, name));
-  const signs = isLocal ? [] : await signsOf(ctx, { fleet, kube }, node, all.length > 0);
+  const signs = isLocal ? [] : await signsOfLife(ctx, { fleet, kube }, node, all.length > 0);
   const canStop = signs.length > 0 && all.length > 0 && findByName(fleet.machines, name) !== undefined;
   const deadDisk = canStop ? stalledDisk(await readDiskWrites(ctx, fleet, name)) : undefined;
   if (deadDisk === undefined) refuseAlive(name, signs);
@@ -107,7 +107,7 @@ export async function fenceNode(
   return { node: name, evidence, deleted: await releasePods(kube, name) };
 }
 
-/** A machine with a dead disk may still serve, and the pods are released only after its power is cut. */
+/** Deleting the pods needs the API after the power cut, and a control plane with a dead disk may still serve it. */
 async function requireApiWithout(ctx: Context, fleet: Fleet, name: string): Promise<void> {
   const servers = fleet.machines.filter(servesApi);
   if (findByName(servers, name) === undefined) return;
@@ -122,7 +122,7 @@ async function requireApiWithout(ctx: Context, fleet: Fleet, name: string): Prom
   });
 }
 
-async function signsOf(
+async function signsOfLife(
   ctx: Context,
   { fleet, kube }: Connected,
   node: ObservedNode,
@@ -143,7 +143,7 @@ async function chooseSwitches(
 ): Promise<{ readonly switches: readonly PowerSwitch[]; readonly device?: ChosenDevice }> {
   if (all[0]?.evidence !== 'agent') return { switches: all };
   const records = await readRecords(kube);
-  const { usable: allowed, whyWrong } = withoutWrong(records, node.name, all);
+  const { usable: allowed, whyWrong } = excludeWrongDevices(records, node.name, all);
   if (allowed.length === 0)
     throw new QuorateError('FENCE_DEVICE_FAILED', `${node.name} is not fenced: ${whyWrong}`, {
       hint: `${confirmHint(node.name)}\nfor the device: ${wrongDeviceHint(node.name)}`,
@@ -160,7 +160,7 @@ async function chooseSwitches(
   };
 }
 
-/** A machine that has answered must stop answering. A device that is proven wrong is never used again. */
+/** Switches the machine off. If it still responds afterwards, the device is recorded as wrong and never used again. */
 export async function cutPower(
   ctx: Context,
   cluster: Connected,
@@ -172,19 +172,23 @@ export async function cutPower(
     const used = await switchOff(ctx, name, switches);
     const { deviceId } = used;
     if (deviceId !== undefined)
-      await remember(ctx, cluster, (records) => records.write('cut', name, { bootId, deviceId }));
-    const signs = hasAnswered ? await signsOf(ctx, cluster, node, false) : [];
+      await recordWithRetries(ctx, cluster, (records) => records.write('cut', name, { bootId, deviceId }));
+    const signs = hasAnswered ? await signsOfLife(ctx, cluster, node, false) : [];
     if (signs.length > 0) throw new WrongOffError(name, used, signs.join('; '), 'the machine answered');
   } catch (error) {
     if (!(error instanceof WrongOffError) || error.deviceId === undefined) throw error;
     const proofs = { [error.deviceId]: error.proof };
-    await remember(ctx, cluster, (records) => recordWrong(records, name, proofs));
+    await recordWithRetries(ctx, cluster, (records) => recordWrong(records, name, proofs));
     throw error;
   }
 }
 
-/** A failed write must not hide what happened to the machine. Throws only ABORTED. */
-async function remember(ctx: Context, { kube }: Connected, write: (records: Records) => Promise<void>): Promise<void> {
+/** Only warns if the write keeps failing, so that the caller still reports the power cut. Throws only ABORTED. */
+async function recordWithRetries(
+  ctx: Context,
+  { kube }: Connected,
+  write: (records: Records) => Promise<void>,
+): Promise<void> {
   const wait = { condition: 'the result of the fence device is recorded', deadlineMs: FAILOVER_DEADLINE_MS };
   await waitFor({ ...ctx, emit: () => {} }, { ...wait, intervalMs: 1_000 }, async () => {
     await write(await readRecords(kube));
@@ -223,7 +227,7 @@ function refuseAlive(name: string, signs: readonly (string | undefined)[]): void
   });
 }
 
-/** Pods that do not tolerate the taint, and those that wait for the kubelet to confirm their end. */
+/** Pods that do not tolerate the taint, and Terminating pods, which wait for the dead kubelet. */
 async function strandedPods(kube: KubeClient, node: string): Promise<readonly V1Pod[]> {
   return (await podsOnNode(kube, node)).filter(
     (pod) =>
@@ -280,13 +284,13 @@ export async function unfenceNode(ctx: Context, tools: Pick<Toolbox, 'fleet' | '
   await removeOutOfService(await tools.kube(ctx), name);
 }
 
-/** Such a machine was never off. It may still have processes and mounts of pods that run elsewhere. */
+/** A machine with its old boot ID was never off. It may still have processes and mounts of pods that run elsewhere. */
 async function refuseSameBoot(ctx: Context, { fleet, kube }: Connected, name: string): Promise<void> {
   const node = await readNode(kube, name);
   if (findByName(fleet.machines, name) === undefined) return;
   const { id } = await readBoot(ctx, fleet.machine(name));
   if (id !== fencedBootOf(node)) return;
-  await recordSurvivedCut(await readRecords(kube), name, id);
+  await recordUnchangedBootId(await readRecords(kube), name, id);
   throw new QuorateError('FENCE_REFUSED', `${name} stays fenced: it has not booted since it was declared off`, {
     hint: `run: quorate machine reboot ${name}; then: quorate node unfence ${name}`,
   });

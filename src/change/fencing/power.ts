@@ -13,7 +13,7 @@ import { deviceSwitches } from './devices.ts';
 import type { Records } from './records.ts';
 import { confirmHint, type PowerSwitch } from './switching.ts';
 import { trustedSwitches } from './trust.ts';
-import { withoutWrong } from './wrong-devices.ts';
+import { excludeWrongDevices } from './wrong-devices.ts';
 
 /** Cloud instances take minutes to stop. */
 const COMMAND_DEADLINE_MS = 600_000;
@@ -33,7 +33,7 @@ export function trustedNow(
   node: ObservedNode,
   records: Records,
 ): readonly PowerSwitch[] {
-  const { usable } = withoutWrong(records, node.name, switches);
+  const { usable } = excludeWrongDevices(records, node.name, switches);
   return trustedSwitches(usable, records.get('trust', node.name)?.seenOnMs ?? {}, node.lastReadyMs ?? Date.now());
 }
 

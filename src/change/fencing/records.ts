@@ -19,21 +19,21 @@ const KINDS = {
       restarts: z.boolean(),
       /** When the machine was rebooted, or its power was cut for a restart. */
       attemptsMs: z.array(z.number()),
-      /** When an attempt to end this boot began that has not succeeded. */
+      /** The start times of failed or unfinished attempts to switch the machine off in this boot. */
       failuresMs: z.array(z.number()).optional(),
     })
     .transform(({ phase, step, ...rest }) => ({ ...rest, phase: phase ?? PHASE_OF_STEP[step ?? 'none'] })),
   /** The reasons that have been reported, the latest last. */
   refused: z.object({ at, reasons: z.array(z.string()) }),
-  /** The boot whose end the kubelet has announced. */
+  /** The boot ID at which the kubelet announced a shutdown. */
   shutdown: z.object({ at, bootId: z.string() }),
   /** The node's latest boot. It is unplanned if the node was neither new, cordoned, fenced nor asked to reboot. */
   boot: z.object({ at, bootId: z.string(), isUnplanned: z.boolean() }),
   /** By device ID: when the device reported "on" while the node was Ready. */
   trust: z.object({ at, seenOnMs: z.record(z.string(), z.number()) }),
-  /** The boot that a watcher has asked to end with a clean reboot. It stays until the node is Ready again. */
+  /** The boot ID at which a watcher requested a clean reboot. The record stays until the node is Ready again. */
   reboot: z.object({ at, bootId: z.string() }),
-  /** The latest boot that a device claims to have ended. */
+  /** The boot ID at the latest power cut, and the device that reported it. */
   cut: z.object({ at, bootId: z.string(), deviceId: z.string() }),
   /** By device ID: the proof that the device does not switch this machine. Only a person removes it. */
   wrong: z.object({ at, proofs: z.record(z.string(), z.string()) }),
@@ -47,10 +47,10 @@ export type Progress = Entry<'progress'>;
 const MAP_NAME = 'quorate-fencing';
 /** Records do not expire, because a repair can take any time. */
 const MAP = progressMap(MAP_NAME, 'what the fence watcher did', z.looseObject({ at }), Infinity);
-/** Each kind has its own key, so that a write without the lock cannot undo one under it. */
+/** Each kind has its own key, so that a write without the operator lock cannot overwrite one made with it. */
 const keyOf = (kind: Kind, node: string): string => `${node}_${kind}`;
 
-/** For a person. */
+/** The kubectl command that removes a record, for hints. */
 export function removeRecordCommand(kind: Kind, node: string): string {
   return removeEntryCommand(MAP_NAME, keyOf(kind, node));
 }
@@ -98,7 +98,7 @@ export function dryRunRecords(): ReadRecords {
     const stored = await readRecords(kube);
     return {
       get: (kind, node) => {
-        // A dry run also reports what another watcher has reported.
+        // A dry run ignores stored refusals, so it also prints those that another watcher has reported.
         const isOwn = kind === 'refused' || changed.has(keyOf(kind, node));
         return isOwn ? parse(kind, node, changed.get(keyOf(kind, node))) : stored.get(kind, node);
       },

@@ -20,7 +20,7 @@ import { firstResponding } from './switching.ts';
 
 const SHARED_STORAGE = ['nfs', 'iscsi', 'fc', 'rbd', 'cephfs', 'glusterfs', 'azureFile'] as const;
 
-/** Its replacement has its name, or its data. */
+/** Whether the pod's replacement would share its name or its storage. */
 function isWriter(pod: V1Pod): boolean {
   if (drainActionFor(pod) === 'skip') return false;
   const hasName = pod.metadata?.ownerReferences?.some(({ kind }) => kind.endsWith('StatefulSet'));
@@ -78,18 +78,18 @@ export function stillRunsError(name: string, pods: readonly V1Pod[]): QuorateErr
   });
 }
 
-/** `why`: `w1 is unreachable`. `pods`: undefined if they are not known. */
+/** Declares that a step can start pods a second time. `why`: `w1 is unreachable`. `pods`: undefined if unknown. */
 export function freesPods(name: string, why: string, pods: readonly V1Pod[] | undefined): Declared {
   const which = pods === undefined ? 'a pod with a volume, or of a StatefulSet,' : abbreviateNames(pods.map(podName));
   const text = `${why}: if it still runs, ${which} can run twice and corrupt data`;
   return { effect: 'frees-pods', name, text: escapeControlCharacters(text) };
 }
 
-/** `node fence` has had its evidence. */
+/** A fenced node needs no further evidence, unless it is Ready again. */
 export const isKnownOff = (node: ObservedNode): boolean => isFenced(node) && !node.ready;
 
-/** With a trusted fence device, if one responds and the machine does not. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function withDevice(
+/** Adds a trusted fence device, if one responds and the machine does not. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function withFenceDevice(
   ctx: Context,
   cluster: { readonly fleet: Fleet; readonly kube: KubeClient },
   node: ObservedNode,

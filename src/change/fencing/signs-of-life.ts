@@ -46,7 +46,7 @@ export async function leaseSign(kube: KubeClient, name: string, before?: Heartbe
   return now?.renewedMs === before?.renewedMs ? undefined : RENEWS_LEASE;
 }
 
-/** Watches the Lease for one interval, unless Kubernetes has already missed several. */
+/** Watches the Lease for one interval, unless Kubernetes has already marked the node unreachable. */
 export async function watchLease(
   ctx: Context,
   kube: KubeClient,
@@ -64,8 +64,8 @@ export async function watchLease(
 }
 
 /**
- * What the machine answers, and to whom. The kernel of a hung machine still accepts connections: that counts unless
- * `canSwitch`, because then the power is cut before anything relies on the silence.
+ * The signs of life from a login and from the kubelet's port. The kernel of a hung machine still accepts connections.
+ * With `canSwitch` that is no sign, because the power is cut before any pod is deleted.
  */
 export async function machineSigns(
   ctx: Context,
@@ -74,24 +74,24 @@ export async function machineSigns(
   canSwitch: boolean,
 ): Promise<readonly string[]> {
   const planes = fleet.controlPlanes.filter(({ name }) => name !== node.name && node.address !== '');
-  const knocking = Promise.all(planes.map((plane) => knock(ctx, plane, node.address)));
-  // Local machines are entered without their network, and also while they are frozen.
+  const probes = Promise.all(planes.map((plane) => probeKubeletPort(ctx, plane, node.address)));
+  // Commands reach a local machine even while it is partitioned or frozen, so its port must accept connections first.
   const login = fleet.provider
-    ? knocking.then((all) => (all.includes('accepts') ? logindSign(ctx, fleet, node.name) : undefined))
+    ? probes.then((all) => (all.includes('accepts') ? logindSign(ctx, fleet, node.name) : undefined))
     : loginSign(ctx, fleet, node.name, ['true']);
-  const [replies, ofLogin] = await Promise.all([knocking, login]);
+  const [replies, ofLogin] = await Promise.all([probes, login]);
   const plane = planes[replies.findIndex((reply) => reply === 'responds' || (reply === 'accepts' && !canSwitch))];
   return [ofLogin, plane && `${node.address} answers connections from ${plane.name}`].filter(
     (sign) => sign !== undefined,
   );
 }
 
-/** A login over SSH would wait for logind too. */
+/** Stands in for an SSH login on a local machine: both hang if logind hangs. */
 function logindSign(ctx: Context, fleet: Fleet, name: string): Promise<string | undefined> {
   return loginSign(ctx, fleet, name, ['loginctl', 'list-sessions'], CONNECT_SECONDS * 1000);
 }
 
-/** A refused login is an answer too. */
+/** A refused login is a sign of life too. */
 async function loginSign(
   ctx: Context,
   fleet: Fleet,
@@ -111,8 +111,12 @@ async function loginSign(
   }
 }
 
-/** From a control plane, which no firewall keeps from the kubelet. A refusal shows a machine without a kubelet. */
-async function knock(ctx: Context, plane: Machine, address: string): Promise<'responds' | 'accepts' | undefined> {
+/** Runs on a control plane, which firewalls let through. A refused connection shows that the kernel runs. */
+async function probeKubeletPort(
+  ctx: Context,
+  plane: Machine,
+  address: string,
+): Promise<'responds' | 'accepts' | undefined> {
   const argv = [
     'timeout',
     String(scaled(CONNECT_SECONDS)),

@@ -13,7 +13,7 @@ export interface PowerSwitch {
   readonly evidence: 'agent' | 'driver' | 'command';
   /** For messages. */
   readonly title: string;
-  /** Of a fence device, which needs trust. */
+  /** Only fence devices have an ID, and only they need trust. */
   readonly deviceId?: string;
   status(ctx: Context): Promise<Power>;
   /** Returns only once the switch reports "off". */
@@ -33,7 +33,7 @@ export class WrongOffError extends QuorateError {
   readonly deviceId: string | undefined;
   readonly proof: string;
 
-  /** `proof`: `signs` in short, for the record. */
+  /** `proof` is a short form of `signs`, which is stored in the cluster. */
   constructor(name: string, { title, deviceId }: PowerSwitch, signs: string, proof = signs) {
     super('FENCE_DEVICE_FAILED', `${name} is not fenced: ${title} reports "off", but ${signs}`, {
       hint: `check whether it has switched another machine off; ${confirmHint(name)}`,

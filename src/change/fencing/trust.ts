@@ -2,16 +2,16 @@
 import type { PowerReading, PowerSwitch } from './switching.ts';
 
 export const TRUST_MS = 3_600_000;
-/** A record that is younger is not written again. */
+/** The stored time is refreshed at most this often, to limit writes. */
 const REFRESH_MS = TRUST_MS / 6;
 
-/** By device ID, in epoch milliseconds. */
-export type SeenOn = Readonly<Record<string, number>>;
+/** When each device last reported "on", by device ID, in epoch milliseconds. */
+export type LastSeenOn = Readonly<Record<string, number>>;
 
 /** Trust does not age during the node's outage, because no check can renew it then. */
 export function trustedSwitches(
   switches: readonly PowerSwitch[],
-  seenOn: SeenOn,
+  seenOn: LastSeenOn,
   lastReadyMs: number,
 ): readonly PowerSwitch[] {
   return switches.filter(
@@ -21,14 +21,14 @@ export function trustedSwitches(
 
 export interface DeviceCheck {
   readonly nowMs: number;
-  /** Of a Ready node, by device ID. */
+  /** What the devices of a Ready node report, by device ID. */
   readonly readings: ReadonlyMap<string, PowerReading>;
   /** The machine ran after the readings. Ready is no proof: a node stays Ready for a while without power. */
   readonly isAlive: boolean;
 }
 
-/** A wrong "off" ends the trust at once. A device that does not respond keeps it until it is too old. */
-export function seenOnAfter(before: SeenOn, { nowMs, readings, isAlive }: DeviceCheck): SeenOn {
+/** A wrong "off" ends the trust at once. A device that does not respond stays trusted until TRUST_MS is over. */
+export function updateTrust(before: LastSeenOn, { nowMs, readings, isAlive }: DeviceCheck): LastSeenOn {
   const after: Record<string, number> = {};
   for (const [id, reading] of readings) {
     const seenMs = before[id];

@@ -2,8 +2,8 @@
 import { type Records, removeRecordCommand } from './records.ts';
 import type { PowerSwitch } from './switching.ts';
 
-/** The switches that may be used, and what speaks against the others. */
-export function withoutWrong(
+/** The switches that may be used, and why the others are recorded as wrong. */
+export function excludeWrongDevices(
   records: Records,
   node: string,
   switches: readonly PowerSwitch[],
@@ -30,8 +30,8 @@ export async function recordWrong(
   await records.remove('cut', node);
 }
 
-/** The machine runs in this boot. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function recordSurvivedCut(records: Records, node: string, bootId: string): Promise<void> {
+/** Records a device as wrong if the machine has the boot ID from before its power cut. Throws like recordWrong. */
+export async function recordUnchangedBootId(records: Records, node: string, bootId: string): Promise<void> {
   const cut = records.get('cut', node);
   if (cut?.bootId === bootId) await recordWrong(records, node, { [cut.deviceId]: 'the machine kept its boot ID' });
 }

@@ -15,7 +15,7 @@ import {
   isSameHardware,
   renewsLease,
   stillRunsError,
-  withDevice,
+  withFenceDevice,
   writersOn,
 } from '../fencing/second-writer.ts';
 import type { Declared } from '../plan/irreversible.ts';
@@ -59,7 +59,7 @@ export async function podsFreed(
     throw stillRunsError(name, writers);
   }
   // The device may now switch the new host.
-  return [facts === undefined ? await withDevice(ctx, { fleet, kube }, node, effect) : effect];
+  return [facts === undefined ? await withFenceDevice(ctx, { fleet, kube }, node, effect) : effect];
 }
 
 /** What a drain has left, because the kubelet was down. Throws API_UNREACHABLE, KUBE_FAILED. */

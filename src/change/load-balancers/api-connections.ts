@@ -1,4 +1,4 @@
-// Who uses an address of the API on one machine (api-clients.sh).
+// Lists the processes and files that use an address of the API on one machine (api-clients.sh).
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/scripts/script.ts';

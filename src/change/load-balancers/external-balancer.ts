@@ -1,4 +1,4 @@
-// quorate cannot tell an external load balancer anything. It learns from /readyz, and needs time for that.
+// quorate cannot drain an API server in an external load balancer, so it waits for that balancer's checks of /readyz.
 import { hasBackends } from '../../cluster/failover/owners-endpoint.ts';
 import { isShuttingDown } from '../../cluster/kube/probe.ts';
 import { readMachineFacts } from '../../cluster/machines/machine-facts.ts';
@@ -20,14 +20,14 @@ import { SERIAL_LANE, type Step, type StepDetail } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import terminateScript from './terminate.sh';
 
-/** Control planes that are about to leave still have clients. */
-function detectionSecondsOf({ spec, leaving }: Fleet): number | undefined {
+/** The detection time by cluster.yaml. Control planes that are about to leave count, because they have clients. */
+function configuredDetectionSeconds({ spec, leaving }: Fleet): number | undefined {
   return externalDetectionSeconds(withLeavingMachines(spec, leaving));
 }
 
-/** The same, unless the owner's load balancer turns out to have no backends to check, as kube-vip. */
-async function noticeSecondsOf(ctx: Context, fleet: Fleet): Promise<number | undefined> {
-  const seconds = detectionSecondsOf(fleet);
+/** The configured time, or undefined if the machines show a load balancer without backends, such as kube-vip. */
+async function effectiveDetectionSeconds(ctx: Context, fleet: Fleet): Promise<number | undefined> {
+  const seconds = configuredDetectionSeconds(fleet);
   if (seconds === undefined || isOurs(fleet.spec, 'balancer')) return seconds;
   const seen = fleet.controlPlanes.map(async ({ name }) => [
     name,
@@ -38,7 +38,7 @@ async function noticeSecondsOf(ctx: Context, fleet: Fleet): Promise<number | und
 
 /** Waits until the load balancer has had the time to notice API servers that have just become ready. */
 export async function awaitBalancer(ctx: Context, fleet: Fleet, machines: readonly string[]): Promise<void> {
-  const seconds = await noticeSecondsOf(ctx, fleet);
+  const seconds = await effectiveDetectionSeconds(ctx, fleet);
   if (seconds === undefined) return;
   const text = `${machines.join(', ')}: waiting ${seconds} s for the load balancer (loadBalancer.detectionSeconds)`;
   ctx.emit('note', { text });
@@ -62,12 +62,18 @@ export function balancerWaitSteps(spec: ClusterSpec, observed: Observation, star
 }
 
 /**
- * Lets an API server that is being replaced serve to its end: a kubelet that restarts meanwhile would kill it after one
+ * Waits until a replaced API server has stopped. A kubelet that restarts meanwhile would kill the server after one
  * second (kubelet_pods.go, HandlePodCleanups). `isReplaced`: its manifest has just changed.
  */
-export async function letFinish(ctx: Context, tools: Toolbox, remote: Machine, isReplaced: boolean): Promise<void> {
+export async function awaitOldApiServer(
+  ctx: Context,
+  tools: Toolbox,
+  remote: Machine,
+  isReplaced: boolean,
+): Promise<void> {
   const { fleet } = tools;
-  if (detectionSecondsOf(fleet) === undefined && shutdownDelaySeconds(fleet.spec) <= MIN_SHUTDOWN_DELAY_SECONDS) return;
+  if (configuredDetectionSeconds(fleet) === undefined && shutdownDelaySeconds(fleet.spec) <= MIN_SHUTDOWN_DELAY_SECONDS)
+    return;
   const old = await runningApiServer(ctx, remote);
   if (old === undefined || !(isReplaced || isShuttingDown(await tools.probe(ctx, remote.address)))) return;
   const condition = `the old API server of ${remote.name} has stopped`;
@@ -83,8 +89,8 @@ export async function letFinish(ctx: Context, tools: Toolbox, remote: Machine, i
 }
 
 /**
- * For machines that are about to shut down, which gives pods only seconds and stops etcd with them. The manifests stay
- * for the next boot.
+ * Stops the API servers of machines that are about to shut down: a shutdown gives them only seconds, and stops etcd at
+ * the same time. The manifests stay for the next boot.
  */
 export async function leaveBalancer(
   ctx: Context,
@@ -95,7 +101,7 @@ export async function leaveBalancer(
   const ready = apiServers.filter((server) => server.ready).map(({ machine }) => machine);
   const going = ready.filter((name) => machines.includes(name));
   // Without another API server, clients gain nothing.
-  if (detectionSecondsOf(fleet) === undefined || going.length === ready.length) return;
+  if (configuredDetectionSeconds(fleet) === undefined || going.length === ready.length) return;
   await Promise.all(going.map((name) => terminateApiServer(ctx, fleet.machine(name))));
 }
 
@@ -111,7 +117,7 @@ export async function terminateApiServer(ctx: Context, remote: Machine): Promise
 
 /** For plans: a running API server keeps the delay that it was started with. */
 export async function explainEarlyStop(ctx: Context, fleet: Fleet, machine: string): Promise<readonly StepDetail[]> {
-  const needed = await noticeSecondsOf(ctx, fleet);
+  const needed = await effectiveDetectionSeconds(ctx, fleet);
   const server = needed === undefined ? undefined : await runningApiServer(ctx, fleet.machine(machine));
   if (needed === undefined || server === undefined || server.delaySeconds >= needed) return [];
   return [

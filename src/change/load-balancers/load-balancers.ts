@@ -56,7 +56,7 @@ export function withClusterCa(input: FileGroupInput): FileGroupInput {
   return { ...input, facts: { ...facts, certificates: { ...facts.certificates, [facts.layout.caFile]: ca } } };
 }
 
-/** HAProxy rejects a configuration whose CA file is missing, so the first one is written ahead of the check. */
+/** HAProxy rejects a configuration whose CA file is missing, so a missing file is written before the check. */
 export function anchorSteps({ machine: { name }, facts }: FileGroupInput, path: string, id = 'trust-anchors'): Step[] {
   const anchors = trustAnchorsOn(facts);
   if (anchors === undefined || facts.files[path] !== undefined) return [];

@@ -20,7 +20,7 @@ import { anchorSteps, caSteps, withClusterCa } from './load-balancers.ts';
 /** Pods of add-ons may still be rolling. */
 const UNUSED_DEADLINE_MS = 180_000;
 
-/** Before control planes join, so that no node's list is behind. A new cluster gets them with its control plane. */
+/** Runs before control planes join, so that every node lists them. A new cluster starts with complete lists. */
 export const updateNodeBalancers: RepairPhase = {
   id: 'node-balancers',
   title: 'Update the node-local load balancers',
@@ -48,7 +48,7 @@ export function nodeBalancerSteps(
   });
 }
 
-/** After the clients have moved. A restore moves none, and leaves this to the next `up`. */
+/** Runs after the clients have moved to the endpoint. A restore moves no clients, so the next `up` does this. */
 export const retireNodeBalancers: ApiPhase = {
   id: 'retire-node-balancers',
   title: 'Remove the node-local load balancers',

@@ -20,7 +20,7 @@ import { applyHostFiles } from '../files/host/files.ts';
 import { applyFileGroupDiff, type FileGroupDiff } from '../files/managed-files.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
-import { letFinish } from '../load-balancers/external-balancer.ts';
+import { awaitOldApiServer } from '../load-balancers/external-balancer.ts';
 import { awaitStopped, findPids, isRunning, stopProgram } from '../machine/processes.ts';
 import { nodeVersion } from '../open/known-state.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
@@ -41,7 +41,7 @@ export async function applyChange(
   const { binaries, parts, dropIns = [], isResumed } = change;
   const remote = tools.fleet.machine(input.machine.name);
   // An interrupted run may have left it in its shutdown delay.
-  if (input.machine.role === 'control-plane') await letFinish(ctx, tools, remote, false);
+  if (input.machine.role === 'control-plane') await awaitOldApiServer(ctx, tools, remote, false);
   await installBinaries(ctx, tools, input.machine.name, input.facts, binaries);
   await applyHostFiles(ctx, tools.fleet, input.machine.name, dropIns);
   const restartsKubelet = isKubeletRestarted(parts);
@@ -96,7 +96,7 @@ async function changeStaticPods(
   const isApiReplaced = replaced.some(({ path }) => path === API_SERVER_MANIFEST);
   if (etcd === undefined && !(isApiReplaced && restartsKubelet)) {
     await applyFileGroupDiff(ctx, remote, work);
-    return isApiReplaced ? letFinish(ctx, tools, remote, true) : undefined;
+    return isApiReplaced ? awaitOldApiServer(ctx, tools, remote, true) : undefined;
   }
   // After a reboot without an API server, the kubelet deletes no pods (k8s.io/kubernetes pkg/kubelet/kubelet.go,
   // deletePod). An earlier run may have left the machine in this state.

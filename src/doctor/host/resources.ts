@@ -5,7 +5,7 @@ import { hostsClusterMachines } from './networks.ts';
 import { failed, type HostCheck, ok, skipped, unchecked, warning } from './types.ts';
 
 const GIB = 1024 ** 3;
-/** Measured on an idle five-node cluster: 0.8 to 1.2 GB a control plane, 0.23 GB a worker. */
+/** Estimates for idle machines, as in docs/get-started/requirements.md. */
 const CONTROL_PLANE_BYTES = 1.2 * GIB;
 const WORKER_BYTES = 0.3 * GIB;
 /** One machine for everything: 0.46 GB when idle, since its API server has no other clients. */
@@ -55,7 +55,7 @@ function fewerMachines({ file, machines }: ClusterSpec): string | undefined {
 
 /** For etcd's data, logs and containers. Machines share their root file systems. */
 const MACHINE_DISK_BYTES = 1 * GIB;
-/** Measured: Go's build cache 6 GB, module sources 3.6 GB, finished artifacts 1 GB. */
+/** An estimate: 6 GB for Go's build cache, 3.6 GB for module sources, and 1 GB for finished artifacts. */
 const SOURCE_BUILD_BYTES = 11 * GIB;
 const MACHINE_IMAGE_BYTES = 3 * GIB;
 

@@ -26,7 +26,7 @@ export interface RecordOrigin {
   readonly epochMs: number;
 }
 
-/** Lines are batched: one write per line would be a third of the cost of a record (measured). */
+/** Lines are batched: a write for each line would take CPU time from the probes. */
 const FLUSH_MS = 100;
 
 export function sinceOrigin({ monotonicNs }: RecordOrigin): number {

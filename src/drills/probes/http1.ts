@@ -1,5 +1,5 @@
-// HTTP/1.1 over connections of our own. Node's client needs three times the CPU time (measured: 0.41 instead of
-// 0.13 ms), and does not say whether a request was sent before it failed.
+// HTTP/1.1 over connections of our own. Node's client needs more CPU time, and does not say whether a
+// request was sent before it failed.
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
@@ -32,7 +32,7 @@ export function dialTls(target: TlsTarget): Dial {
   return (deadlineMs) => established(tlsSocket(target), 'secureConnect', deadlineMs);
 }
 
-/** Checks the name itself: Node's check parses all certificates, a fifth of the handshake (measured). */
+/** Checks the name itself: Node's check parses all certificates, which slows each handshake. */
 function tlsSocket({ host, port, servername = host, secureContext, alpn, socket }: TlsTarget): tls.TLSSocket {
   const connection: tls.TLSSocket = tls.connect({
     ...(socket === undefined ? { host, port } : { socket }),

@@ -1,5 +1,5 @@
 // Runs the probes in a process of their own, so that quorate's other work does not delay them. A thread is not enough:
-// while one thread starts a command, all others wait for the memory map (measured: a tenth of a second).
+// while one thread starts a command, all others wait for the memory map.
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

@@ -9,7 +9,7 @@ import { type Client, classifyOutcome, OPERATION_DEADLINE_MS, type Operation } f
 
 /**
  * Milliseconds between operations of a series; `stateMs`: between polls of etcd's leader and of load balancers.
- * Doubling the rate used one of the cluster's two cores (measured), which is itself a fault.
+ * A higher rate takes CPU time from a local cluster, which is itself a fault.
  */
 export const INTERVALS = {
   apiMs: 200,
@@ -26,7 +26,7 @@ export const INTERVALS = {
 export const API_ADDS_PER_SECOND = 5;
 /** Elements added to etcd directly, by all members together: the more, the stronger the proof. */
 export const ETCD_ADDS_PER_SECOND = 45;
-/** Three adds at once on one connection cost as much as 1.5 separate adds: wake-ups dominate (measured). */
+/** Adds are sent in batches on one connection, because wake-ups dominate their CPU cost. */
 export const ETCD_ADD_BATCH_SIZE = 3;
 
 /** Enough pending operations to cover the timeout at five per second. */

@@ -44,7 +44,7 @@ const apiServers: readonly Scenario[] = [
     proves: [ONE_FAILS],
     tags: ['ci'],
     faults: [signal(ONE_CONTROL_PLANE, 'kube-apiserver', 'TERM')],
-    // The API server exits 6 s after the signal (measured).
+    // The API server keeps serving for its shutdown delay before it exits.
     observeMs: 7_000,
     expects: [...ONE_RETRY_SUFFICES, healthy(90_000)],
   },

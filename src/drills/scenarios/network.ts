@@ -23,9 +23,8 @@ const drop = (target: Target, options: FaultCall['options'], forMs = 12_000) =>
 const isolate = (target: Target, forMs: number) => inject('network-drop', target, { peers: 'all' }, forMs);
 
 /**
- * Two machines may hold the virtual IP until the partitioned machine gives it up: within 4 s (measured with `fast`,
- * whose load balancers notice 2 s earlier; node/failover.ts). The other machine announces the virtual IP again within 2
- * s.
+ * Two machines may hold the virtual IP until the partitioned machine gives it up: within 4 s with `fast`, whose load
+ * balancers notice 2 s earlier (node/failover.ts). The other machine announces the virtual IP again within 2 s.
  */
 const CUT_OFF = [
   ...OTHERS_UNAFFECTED,

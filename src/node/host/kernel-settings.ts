@@ -53,8 +53,8 @@ const RTO_CAP = 'net.ipv4.tcp_rto_max_ms';
 const TCP_WITHOUT_CAP: Sysctls = { 'net.ipv4.tcp_retries2': '8' };
 
 /**
- * TCP doubles the pause between retransmissions. After a network failure of 12 s, etcd members heard nothing of each
- * other for another 10 s (measured). With the cap, each retry lasts a second, so the same 100 s need more retries.
+ * TCP doubles the pause between retransmissions. So after a network failure, etcd members can stay out of contact for
+ * as long again. With the cap, each retry lasts a second, so the same 100 s need more retries.
  */
 const TCP_WITH_CAP: Sysctls = {
   'net.ipv4.tcp_retries2': '100',

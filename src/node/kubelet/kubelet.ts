@@ -30,7 +30,7 @@ const RUNTIME_ENDPOINT = `unix://${CONTAINERD_SOCKET}`;
 
 /**
  * Longest pause before a crashed container restarts on a control plane (upstream: 300 s). etcd and the API servers
- * wait for each other after an outage. With 2 s, one crashing add-on kept two cores busy (measured).
+ * wait for each other after an outage. A shorter pause lets one crashing add-on keep a small machine busy.
  */
 const CONTROL_PLANE_RESTART_PERIOD = '5s';
 

@@ -10,14 +10,14 @@ import {
   switchOff,
   switchOnWith,
 } from '../../../src/change/fencing/switching.ts';
-import { type SeenOn, seenOnAfter, trustedSwitches } from '../../../src/change/fencing/trust.ts';
+import { type LastSeenOn, trustedSwitches, updateTrust } from '../../../src/change/fencing/trust.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import {
   decide,
   type Evidence,
   isAction,
-  isExplained,
+  isDownOnPurpose,
   type Situation,
   type WatchedNode,
 } from '../../../src/fence-watcher/decide.ts';
@@ -76,7 +76,7 @@ export class Box {
   isOutletOn = true;
   fence?: { readonly by: 'watcher' | 'person'; readonly boot: number };
   progress?: Progress;
-  seenOn: SeenOn = {};
+  seenOn: LastSeenOn = {};
   refused: string[] = [];
   /** When a watcher ended each boot for a restart. */
   readonly restarts = new Map<number, number>();
@@ -159,7 +159,7 @@ export class World {
         if (readings.get(id) === 'on') box[id].checkedMs = this.nowMs;
         if (box[id].mode === 'says-off') box[id].checkedMs = -Infinity;
       }
-      box.seenOn = seenOnAfter(box.seenOn, { nowMs: this.nowMs, readings, isAlive: box.answers });
+      box.seenOn = updateTrust(box.seenOn, { nowMs: this.nowMs, readings, isAlive: box.answers });
     }
   }
 
@@ -256,7 +256,7 @@ export class World {
   #situation(): Situation {
     const watched = this.boxes.map((box) => this.#node(box));
     const symptoms = watched
-      .filter((node) => !isExplained(node))
+      .filter((node) => !isDownOnPurpose(node))
       .map(({ name, bootId, isReady }) => ({
         name,
         bootId,

@@ -17,7 +17,7 @@ import {
   isSameHardware,
   renewsLease,
   stillRunsError,
-  withDevice,
+  withFenceDevice,
   writersOn,
 } from '../../fencing/second-writer.ts';
 import type { Declared } from '../../plan/irreversible.ts';
@@ -102,5 +102,5 @@ async function judge(
   if (freed.length === 0) return [];
   if (await renewsLease(ctx, kube, node)) throw stillRunsError(name, freed);
   const effect = freesPods(name, why, freed);
-  return [isUnreachable ? await withDevice(ctx, { fleet, kube }, node, effect) : effect];
+  return [isUnreachable ? await withFenceDevice(ctx, { fleet, kube }, node, effect) : effect];
 }

@@ -24,7 +24,7 @@ import {
 import { findImagePart } from './kept-images.ts';
 
 const BUILD_DEADLINE_MS = 30 * 60_000;
-/** Stages of mmdebstrap, and the measured share of the time before each. */
+/** Stages of mmdebstrap, and the estimated share of the time before each, for the progress bar. */
 const STAGES: readonly (readonly [RegExp, number])[] = [
   [/running apt-get update/, 0.02],
   [/downloading packages/, 0.1],

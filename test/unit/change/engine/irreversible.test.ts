@@ -16,7 +16,7 @@ const REFUSED = { code: 'CONFIRMATION_NEEDED' };
 const planWith = (...irreversible: readonly Declared[]) =>
   ({ phases: [{ steps: [{ irreversible }] }] }) as unknown as PlanReport;
 
-function withDevice(fails = false) {
+function withFenceDevice(fails = false) {
   const cuts: string[] = [];
   const switchOff = async () => {
     if (fails) throw new QuorateError('FENCE_DEVICE_FAILED', 'no route to the BMC');
@@ -51,7 +51,7 @@ describe('a plan that cannot be taken back', () => {
 
 describe('a trusted fence device', () => {
   it('switches its machine off once, and that is evidence for the rest of the command', async () => {
-    const [evidence, { cuts, effect }] = [new Evidence(), withDevice()];
+    const [evidence, { cuts, effect }] = [new Evidence(), withFenceDevice()];
     evidence.agree([effect]);
     await expect(evidence.obtain(ctx, [PODS])).rejects.toMatchObject(REFUSED);
     for (const one of [effect, effect, PODS]) await evidence.obtain(ctx, [one]);
@@ -60,7 +60,7 @@ describe('a trusted fence device', () => {
   });
 
   it('is not used unless the plan has shown it, or while another name is missing', async () => {
-    const [evidence, { cuts, effect }] = [new Evidence(), withDevice()];
+    const [evidence, { cuts, effect }] = [new Evidence(), withFenceDevice()];
     await expect(evidence.obtain(ctx, [effect])).rejects.toMatchObject({ data: { confirm: ['w1'] } });
     evidence.agree([effect]);
     await expect(evidence.obtain(ctx, [effect, DATA])).rejects.toMatchObject(REFUSED);
@@ -68,7 +68,7 @@ describe('a trusted fence device', () => {
   });
 
   it('is no evidence if it fails, and does not block a person who has seen the machine off', async () => {
-    const [evidence, { effect }] = [new Evidence(), withDevice(true)];
+    const [evidence, { effect }] = [new Evidence(), withFenceDevice(true)];
     evidence.agree([effect]);
     await expect(evidence.obtain(ctx, [effect])).rejects.toMatchObject({ code: 'FENCE_DEVICE_FAILED' });
     evidence.confirm(['w1']);

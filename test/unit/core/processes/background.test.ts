@@ -47,10 +47,14 @@ it('a background program reports its exit and its last output', async () => {
 
 it('a background program exits when its context is aborted', async () => {
   const ctx = recordingContext();
-  await startBackground(ctx, directory, 'sleeper', ['sleep', '300']);
+  // Without the abort, it would exit with 0 by itself.
+  const program = await startBackground(ctx, directory, 'sleeper', ['sleep', '120']);
   const found = await identity('sleeper');
+  expect(await isProcessAlive(found)).toBe(true);
   ctx.abort.abort();
-  while (await isProcessAlive(found)) await new Promise((resolve) => setTimeout(resolve, 20));
+  while (program.failure() === undefined) await new Promise((resolve) => setTimeout(resolve, 20));
+  expect(program.failure()).not.toBe('exited with code 0');
+  expect(await isProcessAlive(found)).toBe(false);
 });
 
 it('only the programs of a dead owner are killed', async () => {

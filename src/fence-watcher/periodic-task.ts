@@ -1,5 +1,5 @@
 /** Work that repeats beside a loop, and never runs twice at a time. */
-export class Chore {
+export class PeriodicTask {
   #running: Promise<void> | undefined;
   #startedMs = -Infinity;
 
