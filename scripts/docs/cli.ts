@@ -25,7 +25,9 @@ export async function renderCliPage(): Promise<string> {
     return written.join('');
   };
   const below = (command: Command, path: string): Help[] => [
-    { path, text: helpOf(command).replace(COMMAND_DESCRIPTION, (text) => summarize(command, text)) },
+    ...(isOnlyGroup(command)
+      ? []
+      : [{ path, text: helpOf(command).replace(COMMAND_DESCRIPTION, (text) => summarize(command, text)) }]),
     ...command.commands.flatMap((child) => below(child, `${path} ${child.name()}`)),
   ];
   const helps = program
@@ -62,6 +64,12 @@ export async function renderCliPage(): Promise<string> {
 interface Help {
   readonly path: string;
   readonly text: string;
+}
+
+/** The list of commands has its summary, and its subcommands have their own sections. */
+function isOnlyGroup({ parent, commands, options, registeredArguments }: Command): boolean {
+  const isGlobal = ({ long = '' }) => EVERYWHERE.includes(long);
+  return !parent?.parent && commands.length > 0 && registeredArguments.length === 0 && options.every(isGlobal);
 }
 
 const COMMAND_DESCRIPTION = /(?<=^Usage: .*\n\n)\S.*(?:\n.+)*/;
