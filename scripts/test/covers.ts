@@ -91,7 +91,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/cluster/pods': `${STATE} ${API}`,
   'src/cluster/volumes': `${STATE} ${API}`,
   'src/core': 'main contract install',
-  'src/dashboard': 'monitoring/alerts monitoring/large',
+  'src/dashboard': 'clusters/dashboard monitoring/alerts monitoring/large',
   'src/diagnosis': DIAGNOSES,
   'src/doctor': 'adopt/tutorial contract/connections contract/preflight contract/host-errors clusters/ssh vm',
   'src/drills': `${DRILLS} contract/porcupine`,

@@ -35,6 +35,8 @@ export interface AssessmentSummary {
   readonly recordedAt?: string;
   /** The workloads that `quorate up --rebalance` would spread. Absent if there are none. */
   readonly crowded?: readonly string[];
+  /** A workload is down already. */
+  readonly isDown?: true;
 }
 
 export function notAssessed(why: string): AssessmentSummary {
@@ -72,7 +74,14 @@ export async function summarize(ctx: Pick<Context, 'signal'>, recording: Recordi
       : `${headline({ losses, verdict, scenarios: [] })}${names && `: ${names}`}`;
   const crowded = escapeControlCharacters([...new Set(restorableSpreads(cluster).map(movedWorkload))]);
   const { recordedAt } = recording;
-  return { verdict, text: escapeControlCharacters(text), losses, recordedAt, ...(crowded.length > 0 && { crowded }) };
+  return {
+    verdict,
+    text: escapeControlCharacters(text),
+    losses,
+    recordedAt,
+    ...(crowded.length > 0 && { crowded }),
+    ...(down.length > 0 && { isDown: true }),
+  };
 }
 
 export interface Limits {

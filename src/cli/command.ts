@@ -10,7 +10,7 @@ import { isTimeout } from '../core/time/timeout-error.ts';
 import { abortError } from '../core/time/wait.ts';
 import { reportError, warningEvents } from './error-report.ts';
 import type { Io } from './io.ts';
-import { withConfirmHint } from './options/command-line.ts';
+import { resumingArguments, withConfirmHint } from './options/command-line.ts';
 import {
   addGlobalOptions,
   CONFIRM_FLAG,
@@ -183,7 +183,7 @@ async function runModule(
   try {
     // A killed command may have left a decrypted backup.
     await removeStaleScratchDirs(workDir()).catch(() => {});
-    const result = await run(session, call as never);
+    const result = await run({ ...session, ctx: { ...session.ctx, args: resumingArguments(argv) } }, call as never);
     warnOfTimeouts(argv);
     await close();
     frame.exitCode = typeof result === 'number' ? result : (result.exitCode ?? 0);

@@ -199,8 +199,8 @@ function questions(
   };
 }
 
-async function readSpec(
-  { ctx, options }: Session,
+export async function readSpec(
+  { ctx, options }: Pick<Session, 'ctx' | 'options'>,
   { showWarnings, isStrict = showWarnings, warnIfLab = showWarnings, single = false, isOffline }: SpecSettings = {},
 ): Promise<ClusterSpec> {
   const { findSpec } = await import('./options/cluster-file.ts');

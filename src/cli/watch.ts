@@ -82,12 +82,17 @@ function writeJson(out: OutStream, picture: ClusterState): void {
 
 /** The whole status with its time. */
 function snapshot(
-  { takenAtMs, status, situations, assessment, headroom }: ClusterState,
+  { takenAtMs, status, situations, assessment, headroom, outdated, settingsProblem }: ClusterState,
   news: readonly StatusSection[],
   theme: Theme,
   render: typeof renderStatus,
 ): string {
-  return `${theme.style.dim(`at ${clockTime(takenAtMs)}`)}\n${render({ ...status, situations, assessment, headroom, news }, theme)}`;
+  return [
+    theme.style.dim(`at ${clockTime(takenAtMs)}`),
+    ...(outdated ? [theme.style.yellow(`not current: ${outdated}`)] : []),
+    ...(settingsProblem ? [theme.style.yellow(`using the earlier settings: ${settingsProblem}`)] : []),
+    render({ ...status, situations, assessment, headroom, news }, theme),
+  ].join('\n');
 }
 
 /** Without monitoring, alerts are unknown. */

@@ -24,6 +24,7 @@ import type { HostFileContents } from './named-files/host-files.ts';
 import type { ClusterInspection } from './observe/inspect-cluster.ts';
 import type { StoredSettings } from './observe/stored.ts';
 import type { ObservedApiServer, ObservedKube } from './observed-kube.ts';
+import type { ObservedRun } from './view/run.ts';
 import type { OpenDirectory } from './volumes/open-directories.ts';
 
 /** It has a hardware report of its own only if it has no facts. */
@@ -97,6 +98,8 @@ export interface Observation {
   /** Machines that hold the virtual IP. More than one is a fault. */
   readonly vipHolders: readonly string[];
   readonly inspection?: ClusterInspection;
+  /** Absent if no other process holds a lock, or has left one. */
+  readonly run?: ObservedRun;
 }
 
 /** An observation in which the API was read, or is known to be absent. */

@@ -8,6 +8,8 @@ export interface Context {
   /** Aborts on Ctrl-C and when a deadline passes. Every wait and command obeys it. */
   readonly signal: AbortSignal;
   readonly redactor: Redactor;
+  /** The arguments with which another operator would continue this command. */
+  readonly args?: readonly string[];
   /** Put before the argv of every command on this host, for example chrt or nice. */
   readonly launcher?: readonly string[];
   /** See sharing.ts. */

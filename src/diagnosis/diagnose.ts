@@ -15,6 +15,7 @@ import { probeLinks } from '../cluster/machines/links.ts';
 import { inspect } from '../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../cluster/observe/progress.ts';
 import type { Observation } from '../cluster/observed.ts';
+import { liveRun, type ObservedRun } from '../cluster/view/run.ts';
 import { withoutRewindMarks } from '../cluster/view/unfinished-rewind.ts';
 import { clusterView } from '../cluster/view/view.ts';
 import { withStrandedVolumes } from '../cluster/volumes/stranded-volumes.ts';
@@ -56,6 +57,8 @@ export interface Diagnosis extends MachineExamination {
   readonly failingApplications?: readonly string[];
   /** What could not be read, so that the diagnosis does not cover it. */
   readonly notCovered?: readonly string[];
+  /** Absent if no run is in progress, and none was interrupted. */
+  readonly run?: ObservedRun;
 }
 
 interface DiagnoseOptions extends DriverOptions {
@@ -102,7 +105,10 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   if (clusterView(spec, observed).life === 'new')
     return {
       cluster: spec.name,
-      situations: [publish(unfinishedRun(spec, observed)[0] ?? (await lostCluster(ctx, fleet)))],
+      ...(observed.run && { run: observed.run }),
+      situations: liveRun(observed)
+        ? []
+        : [publish(unfinishedRun(spec, observed)[0] ?? (await lostCluster(ctx, fleet)))],
       checks: [],
       problems: [],
       unexplained: [],
@@ -110,7 +116,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   stages.begin('paths, logs and host settings are examined');
   const evidence = await gatherAll(ctx, fleet, observed);
   const { reports } = evidence;
-  const { conditions, situations, checks, unexplained, suspects, notes } = judge(spec, {
+  const { conditions, situations, checks, unexplained, suspects, notes, run } = judge(spec, {
     ...evidence,
     isOfRun: options.isOfRun,
   });
@@ -118,6 +124,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
   return {
     cluster: spec.name,
+    ...(run && { run }),
     situations,
     checks,
     problems,

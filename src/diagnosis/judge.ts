@@ -10,6 +10,7 @@ import {
   type SituationId,
   severityOf,
 } from '../cluster/findings/finding.ts';
+import { notesDuringRun } from '../cluster/findings/run-notes.ts';
 import {
   bySeverity,
   type ConditionProblem,
@@ -20,12 +21,14 @@ import {
   publish,
 } from '../cluster/findings/views.ts';
 import { CHECKS, HEALTH_CONDITIONS } from '../cluster/health/health.ts';
+import type { ObservedRun } from '../cluster/view/run.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { withLastErrors } from './advice/last-errors.ts';
 import { withAdvice } from './advice/node-faults.ts';
 import type { SuspectReport } from './advice/suspects.ts';
 import { expiredCauses } from './causes/layers.ts';
-import { withoutRebootNotes, withUnfinishedRuns } from './causes/unfinished-runs.ts';
+import { withLiveRun } from './causes/live-run.ts';
+import { withoutRebootNotes, withoutRepeatedRun, withUnfinishedRuns } from './causes/unfinished-runs.ts';
 import type { Evidence } from './evidence.ts';
 import { evaluateExamination, type MachineExamination } from './examination.ts';
 import { type CauseRule, foldInTurn } from './fold.ts';
@@ -51,12 +54,18 @@ export interface Judgement extends MachineExamination {
   readonly notes: readonly Note[];
   /** Broken machines for which no repair is known. */
   readonly suspects: readonly SuspectReport[];
+  /** A run in progress has the faults that it explains, and `findings` lacks them. */
+  readonly run?: ObservedRun;
 }
 
-type Faults = MachineExamination & Pick<Judgement, 'unexplained' | 'suspects'>;
+export type Faults = MachineExamination & Pick<Judgement, 'unexplained' | 'suspects' | 'run'>;
 
 export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
-  const { situations, checks, unexplained, suspects } = faultsIn(spec, evidence);
+  const { situations, checks, unexplained, suspects, run } = withLiveRun(
+    spec,
+    evidence.observed,
+    faultsIn(spec, evidence),
+  );
   const bare = unexplained.map(({ condition, text, machines }) => failing(condition, text, machines));
   // No other fault waits for a backup.
   const isLast = ({ id }: Finding) => id === 'backups-failing';
@@ -64,7 +73,7 @@ export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
     ...situations.filter((one) => !isLast(one)),
     ...bare,
     ...situations.filter(isLast),
-    ...milderIn(spec, evidence, situations),
+    ...notesDuringRun(evidence.observed, withoutRepeatedRun(situations, milderIn(spec, evidence, situations))),
   ]);
   const conditions = [...evaluate(HEALTH_CONDITIONS, spec, evidence.observed), workloadsServed(evidence)];
   return {
@@ -76,6 +85,7 @@ export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
     notes: notesIn(findings),
     checks,
     suspects,
+    ...(run && { run }),
   };
 }
 

@@ -31,8 +31,8 @@ export interface Case {
 /** Decides again under the lock, because another watcher may have acted. Throws LOCKED, and what the fence throws. */
 export function act(ctx: Context, before: Case, resample: () => Promise<Sample>): Promise<Decision> {
   const { fleet } = before.sample;
-  return changeCluster(ctx, fleet.spec, { verb: WATCH_VERB }, () =>
-    withOperatorLock(ctx, fleet, before.evidence.observed, WATCH_VERB, async (alone): Promise<Decision> => {
+  return changeCluster(ctx, fleet.spec, { verb: WATCH_VERB }, ({ description }) =>
+    withOperatorLock(ctx, fleet, before.evidence.observed, description, async (alone): Promise<Decision> => {
       const evidence = await gatherEvidence(alone, before.sample, before.node, before.evidence);
       const sample = await resample();
       const node = findByName(sample.nodes, before.node.name);

@@ -2,8 +2,9 @@
 
 import { machineSigns, RENEWS_LEASE, readHeartbeat } from '../change/fencing/signs-of-life.ts';
 import { firstResponding, type Responding } from '../change/fencing/switching.ts';
-import { lockedMachines, otherOperator } from '../change/records/operator-lock.ts';
+import { otherOperator } from '../change/records/operator-lock.ts';
 import { observe } from '../cluster/observe/observe.ts';
+import { lockedMachines } from '../cluster/observe/run.ts';
 import type { Observation } from '../cluster/observed.ts';
 import { clusterView, runsEtcd } from '../cluster/view/view.ts';
 import type { Context } from '../core/context.ts';

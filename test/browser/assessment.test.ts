@@ -47,6 +47,22 @@ describe('the page of an assessment', () => {
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(1280);
   });
 
+  it('finds what a zone stops, explains its signs, and cuts no word on a phone', async () => {
+    const { page } = await show(renderAssessmentHtml(shopAssessment()));
+    await page.getByLabel('Filter').fill('zone eu-1a');
+    expect((await page.locator('.matrix tbody tr:visible th').allTextContents()).join()).toContain('shop');
+    expect(await page.locator('.key .sign.failed').textContent()).toBe('stays down');
+    await page.getByLabel('Filter').fill('');
+    await page.screenshot({ path: 'coverage/screenshots/assessment-wide.png' });
+    await page.setViewportSize({ width: 360, height: 740 });
+    const cells = await page.locator(':is(.matrix, .failure) :is(th, td):visible').all();
+    for (const box of await Promise.all(cells.map((cell) => cell.boundingBox()))) {
+      expect(box?.width).toBeGreaterThan(280);
+      expect((box?.x ?? 0) + (box?.width ?? 0)).toBeLessThanOrEqual(360);
+    }
+    await page.screenshot({ path: 'coverage/screenshots/assessment-phone.png', fullPage: true });
+  });
+
   it('keeps markup and control characters in names as text, also on a phone', async () => {
     const { page, requests } = await show(renderAssessmentHtml(shopAssessment(hostileRecording())), 375);
     expect(await page.locator('img, script:not(body > script:last-child), [onerror]').count()).toBe(0);

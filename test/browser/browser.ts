@@ -21,20 +21,25 @@ export interface Opened {
 /** What a test opens a state with; `mayStart`: drills can be started. */
 export type OpenOptions = BrowserContextOptions & { readonly mayStart?: boolean };
 
-/**
- * One browser for the tests of a file; each page has its own server and its own session. All are closed after the
- * tests.
- */
-export function useBrowser(): (state: StateName, options?: OpenOptions) => Promise<Opened> {
+/** One browser for the tests of a file. Each page has its own session. */
+export function usePages(): (options?: BrowserContextOptions) => Promise<Page> {
   let browser: Browser;
-  const servers: Served[] = [];
   beforeAll(async () => {
     browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], timeout: DEADLINE_MS });
   });
-  afterAll(async () => {
-    await browser?.close();
-    await Promise.all(servers.map((served) => served.close()));
-  });
+  afterAll(() => browser?.close());
+  return async (options) => {
+    const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, ...options });
+    context.setDefaultTimeout(DEADLINE_MS);
+    return context.newPage();
+  };
+}
+
+/** Each page has its own server. All are closed after the tests. */
+export function useBrowser(): (state: StateName, options?: OpenOptions) => Promise<Opened> {
+  const newPage = usePages();
+  const servers: Served[] = [];
+  afterAll(() => Promise.all(servers.map((served) => served.close())));
   return async (name, { mayStart = false, ...options } = {}) => {
     const started: string[] = [];
     const served = await serveState(
@@ -43,9 +48,7 @@ export function useBrowser(): (state: StateName, options?: OpenOptions) => Promi
       mayStart ? (scenario) => started.push(scenario) : undefined,
     );
     servers.push(served);
-    const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, ...options });
-    context.setDefaultTimeout(DEADLINE_MS);
-    const page = await context.newPage();
+    const page = await newPage(options);
     const complaints: string[] = [];
     page.on('pageerror', (error) => complaints.push(error.message));
     page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()));

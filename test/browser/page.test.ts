@@ -14,7 +14,7 @@ const VERDICTS: readonly (readonly [StateName, verdict: string, command: string 
   ['external-etcd', 'Survives 1 more failure', undefined],
   ['external-balancer', 'Survives 1 more failure', undefined],
   ['single', 'Survives no failure', undefined],
-  ['seven', 'Survives 2 more failures', 'quorate machine start cp4'],
+  ['seven', 'Survives 2 more failures, but 2 machines are down', 'quorate machine start cp4'],
 ];
 
 describe('the page', () => {
@@ -34,12 +34,65 @@ describe('the page', () => {
   it('shows what single failures do to workloads, next to the quorum', async () => {
     const { page, served } = await open('healthy');
     const line = page.locator('.hero .workloads');
-    expect(await line.textContent()).toBe(
-      'Workloads 2 of 10 single failures take something down: shop/db. For causes and fixes, run quorate assess.',
+    expect(await line.textContent()).toMatch(
+      /^Workloads 2 of 10 single failures take something down: shop.db. For .*, run quorate assess. Assessed \d+[sm] ago.$/,
     );
     const assessment = { verdict: 'unknown', text: 'Unknown: the API is unreachable' } as const;
     served.source.tell({ type: 'picture', data: { ...served.source.current(), assessment } });
     await line.getByText('Unknown: the API is unreachable.').waitFor();
+    await page.context().close();
+  });
+
+  it('is not green while a workload is down, and lists crowded replicas and the backup key', async () => {
+    const { page, served } = await open('healthy');
+    const assessment = { verdict: 'at-risk', text: 'Down now: shop/db', isDown: true, crowded: ['shop/web'] } as const;
+    const backupKey = { path: 'key', export: 'quorate backup key export FILE', confirm: '' };
+    served.source.tell({ type: 'picture', data: { ...served.source.current(), assessment, backupKey } });
+    await page.locator('.hero.warning h1', { hasText: 'but a workload is down' }).waitFor();
+    expect(await page.locator('.issues code').allTextContents()).toEqual(['quorate up --rebalance', backupKey.export]);
+    await page.context().close();
+  });
+
+  it('is grey with the age of the last inspection if the server cannot renew it', async () => {
+    const { page, served } = await open('healthy');
+    const data = { ...served.source.current(), outdated: 'cp1 belongs to another cluster', inspectedAgoMs: 7_200_000 };
+    served.source.tell({ type: 'picture', data });
+    await page.locator('.hero.unknown h1', { hasText: 'Unknown: last seen 2h' }).waitFor();
+    await page.context().close();
+  });
+
+  it('keeps following the activity after the window has narrowed', async () => {
+    const { page, served } = await open('restoring');
+    const log = (text: string) =>
+      served.source.tell({ type: 'activity', data: { t: Date.now(), run: 'up', text, level: 'info' } });
+    const untilAtEnd = (text: string) =>
+      page.waitForFunction((last) => {
+        const { scrollTop = 0, clientHeight = 0, scrollHeight = 0, textContent } = document.querySelector('.log') ?? {};
+        return textContent?.endsWith(last) && scrollTop + clientHeight > scrollHeight - 20;
+      }, text);
+    for (let line = 1; line <= 40; line++) log(`${'a line that wraps in a narrow window, '.repeat(3)}${line}`);
+    await untilAtEnd('40');
+    await page.setViewportSize({ width: 360, height: 740 });
+    await untilAtEnd('40');
+    log('after the resize');
+    await untilAtEnd('after the resize');
+    await page.context().close();
+  });
+
+  it('counts the time of a running run', async () => {
+    const { page, served } = await open('healthy');
+    await page.locator('#runs').waitFor();
+    const run = {
+      id: 'x',
+      verb: 'up',
+      cluster: 'demo',
+      durationMs: 0,
+      outcome: 'running',
+      steps: 0,
+      path: '',
+    } as const;
+    served.source.tell({ type: 'runs', data: [{ ...run, startedMs: Date.now() - 7_300_000 }] });
+    await page.locator('.rows .fact', { hasText: 'for 2h' }).waitFor();
     await page.context().close();
   });
 

@@ -95,6 +95,7 @@ const CLUSTERS = {
     { networking: { cilium: { kubeProxyReplacement: true } } },
   ],
   'e2e-online': ['10.143.0', { ...ALONE, cni: 'cilium' }, { ...NO_APPLICATIONS, ...only('4GiB') }],
+  'e2e-page': ['10.88.95', { workers: 1 }, { ...NO_APPLICATIONS, allowSchedulingOnControlPlanes: true }],
   // Its pod network and its volumes come from the add-ons under test.
   helm: ['10.158.0', { ...ALONE, cni: 'none' }, NO_APPLICATIONS],
   'host-files': ['10.174.0', SMALL, NO_APPLICATIONS],

@@ -16,7 +16,8 @@ const apply = () => {
   const rows = [...document.querySelectorAll('.matrix tbody tr')];
   for (const row of rows) {
     const isWanted = !form.elements.harmed.checked || !row.querySelector('.outcome.ok');
-    row.hidden = !isWanted || !words.every((word) => row.textContent.toLowerCase().includes(word));
+    const text = [row.textContent, row.dataset.failures].join(' ').toLowerCase();
+    row.hidden = !isWanted || !words.every((word) => text.includes(word));
   }
   form.elements.count.value = rows.filter((row) => !row.hidden).length + ' of ' + rows.length;
 };
@@ -38,6 +39,13 @@ const KINDS: Readonly<Record<Application['kind'], string>> = {
   controller: 'controller',
   monitoring: 'monitoring',
 };
+
+const LEGEND = {
+  failed: 'stays down',
+  warning: 'stops and returns',
+  unknown: 'has an unknown outcome',
+  accepted: 'stops, which is accepted',
+} as const;
 
 const labelOf = ({ kind, name }: Failure): string => (kind === 'zone' ? `zone ${name}` : name);
 
@@ -67,7 +75,7 @@ export function Matrix({ report, scenarios }: { report: Assessment; scenarios: r
   return (
     <>
       <form id="filter" class="bar" hidden>
-        <input name="words" type="search" size={26} placeholder="Name, namespace or cause" aria-label="Filter" />
+        <input name="words" type="search" size={26} placeholder="Name, cause, node or zone" aria-label="Filter" />
         <label>
           <input name="harmed" type="checkbox" /> only what stops
         </label>
@@ -95,6 +103,17 @@ export function Matrix({ report, scenarios }: { report: Assessment; scenarios: r
           </tbody>
         </table>
       </div>
+      {shown.length > 0 && (
+        <p class="note key">
+          <span>If that node or zone fails, the application:</span>
+          {Object.entries(LEGEND).map(([tone, text]) => (
+            <span key={tone} class={`sign ${tone}`}>
+              {text}
+            </span>
+          ))}
+          <span>An empty cell: it keeps serving.</span>
+        </p>
+      )}
       {hidden > 0 && <p class="note">{hidden} more failures stop something. They are listed below.</p>}
     </>
   );
@@ -104,7 +123,7 @@ function Row({ application, columns }: { application: Application; columns: read
   const { tone, name, outcome, reason } = rowOf(application);
   const outcomes = new Map(application.failures.map((failure) => [labelOf(failure), failure.outcome]));
   return (
-    <tr>
+    <tr data-failures={[...outcomes.keys()].join(' ')}>
       <th scope="row">
         {name} <span class="note">{KINDS[application.kind]}</span>
       </th>

@@ -7,8 +7,9 @@ import { refuseSplit } from '../../cluster/etcd/split.ts';
 import type { CheckedCondition } from '../../cluster/findings/condition.ts';
 import { type ObserveOptions, observe } from '../../cluster/observe/observe.ts';
 import { hasFailedRead, hasReadApi, type Observation, requireApi } from '../../cluster/observed.ts';
+import { interruptedRunOf } from '../../cluster/view/run.ts';
 import type { Context } from '../../core/context.ts';
-import { errorData, failureOutcome, hasCode, QuorateError } from '../../core/errors.ts';
+import { hasCode, QuorateError } from '../../core/errors.ts';
 import { withLock } from '../../core/files/lock.ts';
 import { runtimeDir } from '../../core/files/paths.ts';
 import { checkAll, throwObstacles } from '../../core/obstacles.ts';
@@ -26,7 +27,9 @@ import { Evidence } from '../plan/irreversible.ts';
 import { type ChangeMode, rulesOf } from '../plan/modes.ts';
 import { type Phase, withObserved } from '../plan/step.ts';
 import { parseHistory, readHistory, refuseOlderQuorate, withHistory } from '../records/history.ts';
+import { recorded } from '../records/journal.ts';
 import { withOperatorLock } from '../records/operator-lock.ts';
+import { RunDescription } from '../records/run-description.ts';
 import { requireBundledPackages } from '../software/packages.ts';
 import { courierOf } from '../software/transfer/courier.ts';
 import { type Agreement, agreeTo, type ConfirmPlan, hasMore } from './agreement.ts';
@@ -46,6 +49,7 @@ import {
   skippedMachines,
   unplanned,
 } from './plan.ts';
+import { scopeOf } from './run-scope.ts';
 import { settle } from './settle.ts';
 import { createToolbox, type ToolboxOptions } from './toolbox.ts';
 
@@ -63,10 +67,15 @@ export interface ChangeSettings extends ChangeOptions {
   readonly isLast?: boolean;
   /** For the cluster's history, if there is no plan. */
   readonly what?: string;
+  /** The machines that it changes besides those of its steps. Other commands advise nothing about them meanwhile. */
+  readonly changes?: readonly string[];
 }
+
+type RunSettings = ChangeSettings & { readonly description: RunDescription };
 
 /** The operations that changeCluster gives to its `work` callback. */
 export interface Change {
+  readonly description: RunDescription;
   /**
    * Shows the plan, asks, and runs its steps as the only operator. If the plan has a `rest`, waits until the cluster is
    * healthy. An interrupted run continues with the same call. Throws LOCKED, ABORTED, WAIT_TIMED_OUT,
@@ -116,13 +125,16 @@ export interface ChangeReport extends RebalanceReport {
 export const MACHINES_ONLY: ObserveOptions = { parts: [] };
 
 /** Runs `work` with the lock of the cluster and a journal, and returns its result. Throws LOCKED. */
-export function changeCluster<T>(
+export async function changeCluster<T>(
   ctx: Context,
   spec: ClusterSpec,
-  settings: ChangeSettings,
+  wanted: ChangeSettings,
   work: (change: Change) => Promise<T>,
 ): Promise<T> {
+  const description = await RunDescription.of(ctx, wanted.verb, wanted.changes);
+  const settings = { ...wanted, description };
   const change: Change = {
+    description,
     apply: (cluster, plan) => apply(ctx, cluster, plan, settings),
     alone: (cluster, act) => asOperator(ctx, cluster, settings, undefined, act),
   };
@@ -133,14 +145,14 @@ export function changeCluster<T>(
     });
   if (settings.isMinor) return run();
   const path = join(runtimeDir(), 'locks', `${spec.name}.lock`);
-  return withLock(ctx, path, `cluster ${spec.name}`, run, 'fail');
+  return withLock(ctx, path, `cluster ${spec.name}`, () => description.onHost(spec, run), 'fail');
 }
 
 /** Under the operator lock, and in the cluster's history. */
 function asOperator<T>(
   ctx: Context,
   { fleet, observed }: OpenCluster,
-  { verb, isLast, what }: ChangeSettings,
+  { verb, isLast, what, description }: RunSettings,
   plan: PlanReport | undefined,
   act: (ctx: Context) => Promise<T>,
 ): Promise<T> {
@@ -155,25 +167,10 @@ function asOperator<T>(
     await syncMachines(alone, fleet, observed);
     return result;
   };
-  return withOperatorLock(ctx, fleet, observed, verb, (alone) =>
+  description.widen(scopeOf(fleet, observed, verb, plan));
+  return withOperatorLock(ctx, fleet, observed, description, (alone) =>
     isLast ? actAndSync(alone) : withHistory(alone, fleet, run, () => actAndSync(alone)),
   );
-}
-
-/** Emits run.started and run.finished, which open and close the journal. */
-async function recorded<T>(ctx: Context, spec: ClusterSpec, verb: string, work: () => Promise<T>): Promise<T> {
-  const { name: cluster, file } = spec;
-  ctx.emit('run.started', { verb, cluster, file, pid: process.pid });
-  const start = Date.now();
-  try {
-    const result = await work();
-    ctx.emit('run.finished', { outcome: 'ok', durationMs: Date.now() - start });
-    return result;
-  } catch (error) {
-    const outcome = failureOutcome(error);
-    ctx.emit('run.finished', { outcome, durationMs: Date.now() - start, error: errorData(error) });
-    throw error;
-  }
 }
 
 /** While the API is down, only the repairs can be planned. The rest is planned, and confirmed, after them. */
@@ -181,7 +178,7 @@ async function apply<T>(
   ctx: Context,
   cluster: OpenCluster,
   plan: ChangePlan<T>,
-  settings: ChangeSettings,
+  settings: RunSettings,
 ): Promise<AppliedChange<T>> {
   const { spec, wipeForeign } = cluster.fleet;
   const start = Date.now();
@@ -225,7 +222,7 @@ async function applyOnce(
   ctx: Context,
   cluster: OpenCluster,
   plan: ChangePlan,
-  settings: ChangeSettings & Agreement,
+  settings: RunSettings & Agreement,
 ): Promise<Pass> {
   const { fleet, observed } = cluster;
   if (rulesOf(plan).readsApi) refuseUnreadable(fleet.spec, observed, plan);
@@ -239,6 +236,8 @@ async function applyOnce(
     await agreeTo(agreed, settings);
   }
   if (agreed.changes > 0 || agreed.incomplete !== undefined) return run(ctx, cluster, plan, agreed, settings);
+  // Nothing is left of an interrupted run but its lock.
+  if (interruptedRunOf(observed)) await withOperatorLock(ctx, fleet, observed, settings.description, async () => {});
   return { agreed, steps: 0, phases: [], results: [], ran: new Set(), missed: new Map(), isUnfinished: false };
 }
 
@@ -352,7 +351,7 @@ function run(
   { fleet, observed: seen }: OpenCluster,
   plan: ChangePlan,
   agreed: PlanReport,
-  settings: ChangeSettings & Agreement,
+  settings: RunSettings & Agreement,
 ): Promise<Pass> {
   const { readsApi } = rulesOf(plan);
   return asOperator(ctx, { fleet, observed: seen }, settings, agreed, async (alone) => {

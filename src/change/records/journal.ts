@@ -1,9 +1,13 @@
 // The journal of a run: its events as NDJSON. People read it; quorate decides nothing from it.
+
 import { createWriteStream, mkdirSync, readdirSync, rmSync, type WriteStream } from 'node:fs';
 import { join } from 'node:path';
+import type { Context } from '../../core/context.ts';
+import { errorData, failureOutcome } from '../../core/errors.ts';
 import type { QuorateEvent } from '../../core/events.ts';
 import { stateDir } from '../../core/files/paths.ts';
 import type { Redactor } from '../../core/secrets/redact.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
 
 /** Enough for a few months of runs, at a few hundred KiB each. */
 const KEPT_FILES = 200;
@@ -19,6 +23,22 @@ export interface Journal {
   close(): Promise<void>;
   /** The file, once a run has started. */
   location(): string | undefined;
+}
+
+/** Emits run.started and run.finished, which open and close the journal. */
+export async function recorded<T>(ctx: Context, spec: ClusterSpec, verb: string, work: () => Promise<T>): Promise<T> {
+  const { name: cluster, file } = spec;
+  ctx.emit('run.started', { verb, cluster, file, pid: process.pid });
+  const start = Date.now();
+  try {
+    const result = await work();
+    ctx.emit('run.finished', { outcome: 'ok', durationMs: Date.now() - start });
+    return result;
+  } catch (error) {
+    const outcome = failureOutcome(error);
+    ctx.emit('run.finished', { outcome, durationMs: Date.now() - start, error: errorData(error) });
+    throw error;
+  }
 }
 
 /** The file is created on `run.started`, so read-only commands leave none. Every line is redacted. */

@@ -1,36 +1,28 @@
 // One operator changes a cluster at a time. The lock is on the machines, because two operators do the most harm while
 // there is no API.
 
-import { randomUUID } from 'node:crypto';
+import { lockedMachines, processOf } from '../../cluster/observe/run.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { isProcessAlive, type ProcessIdentity, processIdentity } from '../../core/processes/process.ts';
 import { timeoutSignal } from '../../core/time/time-factor.ts';
 import { formatDuration } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { type LockHolder as Holder, parseLockHolder } from '../../node/facts/lock-holder.ts';
 import { LOCK_STALE_SECONDS, renderScript } from '../../node/scripts/script.ts';
-import { operatorName } from './history.ts';
 import lockHolderScript from './lock-holder.sh';
 import lock from './operator-lock.sh';
+import type { RunDescription } from './run-description.ts';
 
 const LOCK_SCRIPT = renderScript(lock);
 const READ_HOLDER = renderScript(lockHolderScript);
 /** exit code of the script: another operator has the lock. */
 const TAKEN = 75;
 const BEAT_MS = 10_000;
+const DESCRIBE_MS = 1_000;
 /** This command reboots all machines that hold its lock, so its heartbeats take the lock again. */
 export const REBOOT_VERB = 'machine reboot';
 export const STOP_VERB = 'machine stop';
-
-interface Holder {
-  /** Unique to the run. */
-  readonly id: string;
-  /** `root@laptop` */
-  readonly who: string;
-  readonly verb: string;
-  readonly process: ProcessIdentity;
-}
 
 /**
  * Runs `work` as the only operator of the cluster. Its context aborts when the lock is lost. Throws LOCKED with the
@@ -40,35 +32,55 @@ export async function withOperatorLock<T>(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
-  verb: string,
+  description: RunDescription,
   work: (ctx: Context) => Promise<T>,
 ): Promise<T> {
   const names = reachedHolders(fleet, observed);
   warnOfFew(ctx, fleet, observed, names);
-  const holder: Holder = { id: randomUUID(), who: operatorName(), verb, process: await processIdentity(process.pid) };
+  const boots = names.map((name) => [name, observed.machines[name]?.facts?.bootId ?? '']);
+  description.widen({ boots: Object.fromEntries(boots) });
+  const holder = description.current();
   const taken: string[] = [];
   const lost = new AbortController();
   let beating: Promise<void> | undefined;
   const beat = setInterval(() => {
-    beating = keep(ctx, fleet, taken, holder, lost);
+    beating = keep(ctx, fleet, taken, description.current(), lost);
   }, BEAT_MS).unref();
+  const describer = describeOnChange(ctx, fleet, taken, description);
   try {
     for (const name of [...names].sort()) {
       await take(ctx, fleet, name, holder);
       taken.push(name);
     }
-    return await work({ ...ctx, signal: AbortSignal.any([ctx.signal, lost.signal]) });
+    const signal = AbortSignal.any([ctx.signal, lost.signal]);
+    return await work({ ...ctx, emit: description.following(ctx.emit), signal });
   } finally {
     clearInterval(beat);
-    // A late heartbeat would take the lock again.
-    if (verb === REBOOT_VERB) await beating;
-    await Promise.all(taken.map((name) => drop(ctx, fleet, name, holder)));
+    describer.stop();
+    // A late heartbeat or description would take the lock again.
+    if (holder.verb === REBOOT_VERB) await beating;
+    await Promise.all(taken.map((name) => describer.ended(name).then(() => drop(ctx, fleet, name, holder))));
   }
 }
 
-/** Includes etcd machines, because their certificate renewal waits for this lock. */
-export function lockedMachines({ machines }: Fleet): Fleet['machines'] {
-  return machines.filter(({ role }) => role === 'control-plane' || role === 'etcd');
+/** Keeps the description in the locks current. A machine that misses one is outvoted by the serial of the others. */
+function describeOnChange(ctx: Context, fleet: Fleet, names: readonly string[], description: RunDescription) {
+  const first = description.current();
+  const told = new Map<string, Holder>();
+  const telling = new Map<string, Promise<unknown>>();
+  const timer = setInterval(() => {
+    const holder = description.current();
+    for (const name of names.filter((one) => !telling.has(one) && (told.get(one) ?? first) !== holder)) {
+      told.set(name, holder);
+      const own = { ...ctx, signal: timeoutSignal(BEAT_MS) };
+      const sent = run(own, fleet, name, BEAT_MS, 'describe', holder.id, JSON.stringify(holder)).catch(() => {});
+      telling.set(
+        name,
+        sent.then(() => telling.delete(name)),
+      );
+    }
+  }, DESCRIBE_MS).unref();
+  return { stop: () => clearInterval(timer), ended: async (name: string) => telling.get(name) };
 }
 
 function reachedHolders(fleet: Fleet, observed: Observation): readonly string[] {
@@ -80,7 +92,7 @@ export async function otherOperator(ctx: Context, fleet: Fleet, observed: Observ
   const argv = ['sh', '-c', READ_HOLDER, 'lock-holder'];
   const read = (name: string) => fleet.machine(name).exec(ctx, argv, { timeoutMs: BEAT_MS });
   for (const { stdout } of await Promise.all(reachedHolders(fleet, observed).map(read))) {
-    const holder = parseHolder(stdout);
+    const holder = parseLockHolder(stdout);
     if (holder !== undefined && !(await isDead(holder))) return describe(holder);
   }
   return undefined;
@@ -94,7 +106,7 @@ function warnOfFew(ctx: Context, fleet: Fleet, observed: Observation, names: rea
   ctx.emit('warning', { text });
 }
 
-/** Arguments of the script: take, beat or drop, the run's id, then its description and the id of a dead holder. */
+/** Arguments of the script: take, beat, describe or drop, the run's id, then its description and the id of a dead holder. */
 function run(ctx: Context, fleet: Fleet, name: string, timeoutMs: number, ...args: readonly string[]) {
   const argv = ['sh', '-c', LOCK_SCRIPT, 'lock', ...args];
   return fleet.machine(name).exec(ctx, argv, { allowFailure: true, timeoutMs });
@@ -103,7 +115,7 @@ function run(ctx: Context, fleet: Fleet, name: string, timeoutMs: number, ...arg
 async function take(ctx: Context, fleet: Fleet, name: string, holder: Holder, dead = ''): Promise<void> {
   const result = await run(ctx, fleet, name, 20_000, 'take', holder.id, JSON.stringify(holder), dead);
   if (result.exitCode === 0) return;
-  const other = result.exitCode === TAKEN ? parseHolder(result.stdout) : undefined;
+  const other = result.exitCode === TAKEN ? parseLockHolder(result.stdout) : undefined;
   if (other !== undefined && dead === '' && (await isDead(other))) return take(ctx, fleet, name, holder, other.id);
   const owner = other === undefined ? `cannot acquire the operator lock: ${result.stderr.trim()}` : describe(other);
   throw new QuorateError('LOCKED', `${name}: ${owner}`, {
@@ -116,19 +128,8 @@ function describe({ who, verb, process }: Holder): string {
   return `${who} is running quorate ${verb} (process ${process.pid}) on this cluster`;
 }
 
-/** Only a process on this host can be proven dead. */
-async function isDead({ process: other }: Holder): Promise<boolean> {
-  const own = await processIdentity(process.pid);
-  const isNear = other.bootId === own.bootId && other.pidNamespace === own.pidNamespace;
-  return isNear && !(await isProcessAlive(other));
-}
-
-function parseHolder(text: string): Holder | undefined {
-  try {
-    return JSON.parse(text.trim()) as Holder;
-  } catch {
-    return undefined;
-  }
+async function isDead(holder: Holder): Promise<boolean> {
+  return (await processOf(holder)) === 'dead';
 }
 
 async function keep(

@@ -1,4 +1,6 @@
 // Writes and removes the marks of a restore or a recovery. cluster/view/unfinished-rewind.ts interprets them.
+
+import { lockedMachines } from '../../cluster/observe/run.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { newestMark } from '../../cluster/view/unfinished-rewind.ts';
 import type { Context } from '../../core/context.ts';
@@ -6,7 +8,6 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { RewindMark } from '../../node/facts/rewind-mark.ts';
 import { REWIND_MARK_PATH } from '../../node/paths.ts';
 import type { Step } from '../plan/step.ts';
-import { lockedMachines } from './operator-lock.ts';
 
 export type MarkContent = Omit<RewindMark, 'format' | 'cluster' | 'serial'>;
 

@@ -45,7 +45,7 @@ export async function run(session: Session, { options }: Invocation<Flags>): Pro
   const signal = AbortSignal.any([session.ctx.signal, stop.signal]);
   const start = () => watchUntilFirstSample(session, stop.signal);
   try {
-    const served = await openDashboard(session.ctx, await session.spec(), start, {
+    const served = await openDashboard(session.ctx, start, {
       listen: { mayBeReached, address, ...(port === undefined ? {} : { port }) },
       ...(allowDrills ? { drillCommand: drillCommandOf(session.options) } : {}),
     });

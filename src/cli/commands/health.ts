@@ -10,6 +10,7 @@ import { awaitStartup, startupNotes } from '../../cluster/health/startup/await.t
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
+import type { ObservedRun } from '../../cluster/view/run.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
@@ -31,6 +32,7 @@ import type { CommandDefinition, Invocation, Result, Session } from '../command.
 import { exitCodeOf, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
 import { parseDuration } from '../options/duration.ts';
 import { noteLines } from '../render/notes.ts';
+import { runLines } from '../render/run.ts';
 import { renderConditions } from '../screens/conditions.ts';
 
 interface HealthFlags {
@@ -65,6 +67,8 @@ export interface HealthReport {
   readonly notes: readonly Note[];
   /** After a --wait that did not end well: what the diagnosis found meanwhile. */
   readonly diagnosed?: StallCause;
+  /** Absent if no run is in progress, and none was interrupted. */
+  readonly run?: ObservedRun;
 }
 
 interface HealthOptions extends DriverOptions {
@@ -139,10 +143,10 @@ async function reportOf(
     isPresent(observed.kube) ? gatherQuickly(ctx, fleet, observed) : { observed },
     podRetryNotes(ctx, fleet, observed),
   ]);
-  const { conditions, findings } = judge(spec, { ...evidence, found: [...retries, ...more] });
+  const { conditions, findings, run } = judge(spec, { ...evidence, found: [...retries, ...more] });
   // A fault without a command has nothing to add to its condition.
   const notes = findings.filter((one) => one.id !== 'check-failed').map(noteOf);
-  return { cluster: spec.name, healthy: isHealthy({ conditions }), conditions, notes };
+  return { cluster: spec.name, healthy: isHealthy({ conditions }), conditions, notes, ...(run && { run }) };
 }
 
 async function checkOnce(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<Checked> {
@@ -172,7 +176,7 @@ export async function run(session: Session, { options }: Invocation<HealthFlags>
   }));
 }
 
-function render({ cluster, conditions, healthy, notes, diagnosed }: HealthReport, theme: Theme): string {
+function render({ cluster, conditions, healthy, notes, diagnosed, run }: HealthReport, theme: Theme): string {
   const failures = conditions.filter(({ state }) => state === 'failed').length;
   const open = count(conditions.filter(({ unchecked }) => unchecked).length, 'condition');
   const isClear = notes.every(({ severity }) => severity !== 'fault' && severity !== 'blocked');
@@ -184,5 +188,12 @@ function render({ cluster, conditions, healthy, notes, diagnosed }: HealthReport
       ? theme.style.red(`cluster ${cluster} is not healthy: ${failures} of ${conditions.length} conditions fail`)
       : theme.style.yellow(`the health of cluster ${cluster} is unknown: ${open} could not be decided`);
   const cause = diagnosed === undefined ? [] : ['', ...describeCause('during the wait', diagnosed)];
-  return [renderConditions(conditions, theme), ...noteLines(notes, theme), ...cause, '', verdict].join('\n');
+  return [
+    renderConditions(conditions, theme),
+    ...noteLines(notes, theme),
+    ...cause,
+    '',
+    ...runLines(run, theme, '  '),
+    verdict,
+  ].join('\n');
 }

@@ -14,9 +14,8 @@ import { FAMILIES } from '../../core/error-codes.ts';
 import { isPresent } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
 import { sleep } from '../../core/time/wait.ts';
+import { judgedStatus } from '../../diagnosis/cluster-status.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
-import { judge, mayFindMore } from '../../diagnosis/judge.ts';
-import { headroomOf } from '../../diagnosis/reports/headroom.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
@@ -78,23 +77,8 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   const observed = await observing;
   refuseForeignCluster(spec, observed);
   const key = await uncopiedKey(spec, observed);
-  const evidence = await gatherQuickly(ctx, fleet, observed);
-  const judgement = judge(spec, evidence);
-  const assessment = await assessing;
-  const report = statusReport(spec, observed);
-  const warnings = judgement.conditions.filter(({ state }) => state === 'failed');
-  const undecided = warnings.length > 0 ? [] : judgement.conditions.filter(({ unchecked }) => unchecked);
-  return {
-    ...report,
-    assessment,
-    headroom: evidence.reports && headroomOf(spec, observed, evidence.reports),
-    situations: judgement.situations,
-    warnings,
-    notes: judgement.notes,
-    ...(mayFindMore(judgement) && { mayFindMore: true }),
-    ...(undecided.length > 0 && { undecided }),
-    ...(key && { backupKey: key }),
-  };
+  const judged = judgedStatus(spec, await gatherQuickly(ctx, fleet, observed));
+  return { ...judged, assessment: await assessing, ...(key && { backupKey: key }) };
 }
 
 async function inspectAloud(ctx: Context, fleet: Fleet, { early, progress }: StatusOptions): Promise<Observation> {

@@ -20,3 +20,13 @@ export function withConfirmHint(
   const line = commandLine([...argv, ...yes, '--confirm', confirm.join(',')], env);
   return amended(error, { hint: `${error.hint}, then run: ${line}` });
 }
+
+const OF_THIS_CALL = /^(-y|--yes|--debug|--no-color|-[fo].+|--(file|cluster|output|timeout|confirm)=.*)$/;
+const WITH_A_VALUE = /^(-[fo]|--(file|cluster|output|timeout|confirm))$/;
+
+/** What the command does. Whoever continues it names their own cluster file, and confirms for themselves. */
+export function resumingArguments(argv: readonly string[]): readonly string[] {
+  return argv.filter(
+    (word, at) => !OF_THIS_CALL.test(word) && !WITH_A_VALUE.test(word) && !WITH_A_VALUE.test(argv[at - 1] ?? ''),
+  );
+}

@@ -9,6 +9,7 @@ import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import type { Diagnosis } from '../../diagnosis/diagnose.ts';
 import { noteLines } from '../render/notes.ts';
+import { runLines } from '../render/run.ts';
 import { renderConditions } from './conditions.ts';
 import { renderSuspects } from './suspects.ts';
 
@@ -19,7 +20,9 @@ export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
   const past = situations.filter(isPast).map((one) => `\n${renderSituation(one, theme)}`);
   const present = { ...diagnosis, situations: situations.filter((one) => !isPast(one)) };
   const [worst] = bySeverity([...situations, ...notes]).map(severityOf);
+  const run = runLines(diagnosis.run, theme, `  ${theme.glyphs.bullet} `);
   return [
+    ...(run.length === 0 ? [] : [...run, '']),
     renderVerdict(present, worst, theme),
     ...suspects,
     ...noteLines(
@@ -67,12 +70,14 @@ const COVERED = [
 ];
 
 function renderVerdict(
-  { cluster, situations, checks, problems, unexplained, undecided, next }: Diagnosis,
+  { cluster, situations, checks, problems, unexplained, undecided, next, run }: Diagnosis,
   worst: Severity | undefined,
   theme: Theme,
 ): string {
   const { style, glyphs } = theme;
   if (situations.length > 0) return renderFindings(situations, unexplained, theme);
+  if (run?.state === 'running' && unexplained.length === 0)
+    return `no other fault was found; when the run has ended, check again: ${style.cyan('quorate diagnose')}`;
   if (undecided !== undefined)
     return `${renderConditions(undecided, theme)}\nwhether cluster ${cluster} needs recovery is unknown`;
   const caveat = worst && CAVEATS[worst];

@@ -5,35 +5,29 @@ import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
 import { toleranceCaveats } from '../../cluster/failover/describe.ts';
-import type { CheckedCondition } from '../../cluster/findings/condition.ts';
 import { severityOf } from '../../cluster/findings/finding.ts';
 import { describeHeld } from '../../cluster/findings/upgrade-stage.ts';
-import { bySeverity, noteOf, type PublishedSituation } from '../../cluster/findings/views.ts';
+import { bySeverity, noteOf } from '../../cluster/findings/views.ts';
 import { withRetry } from '../../cluster/machines/job-retries.ts';
 import type { BackupReport, EtcdRow, StatusReport } from '../../cluster/status/status.ts';
 import { describePendingJoins } from '../../cluster/view/pending-joins.ts';
 import { poweredOffText } from '../../cluster/view/powered-off.ts';
+import { liveRun } from '../../cluster/view/run.ts';
 import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/time/wait.ts';
-import type { Headroom } from '../../diagnosis/reports/types.ts';
+import type { JudgedStatus } from '../../diagnosis/cluster-status.ts';
 import { describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { noteLines } from '../render/notes.ts';
+import { runLines } from '../render/run.ts';
 import { renderConditions } from './conditions.ts';
 
 /** The report, and the fix when something has failed. */
-export interface ClusterStatus extends StatusReport {
-  /** Most severe first; empty if the cluster is healthy. */
-  readonly situations: readonly PublishedSituation[];
-  /** `quorate diagnose` reads logs and host settings too, and may find the cause. */
-  readonly mayFindMore?: true;
-  /** If no health condition fails: those that could not be decided. */
-  readonly undecided?: readonly CheckedCondition[];
+export interface ClusterStatus extends JudgedStatus {
   /** What single failures do to workloads. */
   readonly assessment?: AssessmentSummary;
-  readonly headroom?: Headroom;
   /** Only in JSON: the backup key, while this host has the only copy. */
   readonly backupKey?: UncopiedKey;
 }
@@ -80,6 +74,7 @@ function verdictSections(report: ShownStatus, theme: Theme): readonly string[] {
     section('Quorum', [quorumLine(report, theme), ...caveats], theme),
     section('Workloads', [...workloadLines(report, theme), ...crowdedLines(report, theme)], theme),
     section('Headroom', headroomLines(report, theme), theme),
+    section('Run', runLines(report.run, theme), theme),
     section('To fix', nextCommandLines(report, theme), theme),
   ];
 }
@@ -133,8 +128,9 @@ function workloadLines({ assessment, endpoint }: ShownStatus, { style }: Theme):
   return [`${style.yellow(text)}${endpoint.ready ? '; run: quorate assess' : ''}`];
 }
 
-function crowdedLines({ assessment }: ShownStatus, { style }: Theme): string[] {
-  if (assessment?.crowded === undefined) return [];
+function crowdedLines({ assessment, run }: ShownStatus, { style }: Theme): string[] {
+  // A drain crowds replicas, and its run spreads them again.
+  if (assessment?.crowded === undefined || run?.state === 'running') return [];
   const text = `crowded on one node or zone: ${listOf(assessment.crowded, 'and', 4)}`;
   return [`${style.yellow(text)}; run: quorate up --rebalance`];
 }
@@ -336,7 +332,7 @@ function warnings(report: ShownStatus, theme: Theme): string {
     ...(report.warnings.length === 0 ? [] : [renderConditions(report.warnings, theme)]),
     ...(report.undecided === undefined ? [] : [renderConditions(report.undecided, theme)]),
     ...noteLines(bySeverity([...report.notes, ...past]), theme),
-    ...(report.mayFindMore || (report.warnings.length > 0 && presentFaults(report).length === 0)
+    ...(report.mayFindMore || (report.warnings.length > 0 && presentFaults(report).length === 0 && !liveRun(report))
       ? [`next: ${style.bold('quorate diagnose')}`]
       : []),
   ];

@@ -164,6 +164,7 @@ export type NoteId =
   | 'stray-manifest'
   | 'reboot-required'
   | 'reboot-unfinished'
+  | 'run-interrupted'
   | 'fence-check-failed'
   | 'node-down'
   | 'node-fenced';

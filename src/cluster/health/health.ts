@@ -5,6 +5,7 @@ import { listedAddonsRun } from '../addons/charts/condition.ts';
 import { meshNotes } from '../cilium/mesh/notes.ts';
 import { type Check, type Condition, runChecks } from '../findings/condition.ts';
 import { CONDITION_IDS } from '../findings/needs.ts';
+import { interruptedRunNotes, notesDuringRun } from '../findings/run-notes.ts';
 import { bySeverity, type Note, notesIn } from '../findings/views.ts';
 import type { Observation } from '../observed.ts';
 import { openVolumeNotes } from '../volumes/open-directories.ts';
@@ -100,6 +101,7 @@ export const CHECKS: readonly (Check | Condition)[] = [
   listedAddonsRun,
   backupsRecent,
   rewindsFinished,
+  { find: (_spec, observed) => interruptedRunNotes(observed) },
   { find: (spec, observed) => diagnosisFor(spec).healthNotes(spec, observed) },
   versionsAsRecorded,
   { find: maintenanceNotes },
@@ -125,5 +127,5 @@ export const CURRENT_STATE_CONDITIONS: readonly Condition[] = HEALTH_CONDITIONS.
 
 /** For a command that shows an observation before it is judged. */
 export function healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
-  return bySeverity(notesIn(runChecks(CHECKS, spec, observed)));
+  return bySeverity(notesIn(notesDuringRun(observed, runChecks(CHECKS, spec, observed))));
 }

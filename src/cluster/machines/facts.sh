@@ -12,6 +12,7 @@
 . lib/hardware-report.sh
 . lib/host-facts.sh
 . lib/layout.sh
+. lib/lock-record.sh
 . lib/port-holders.sh
 . lib/programs.sh
 . lib/systemd.sh
@@ -306,6 +307,7 @@ encoded 'backup\tcopy' "$BACKUP_STATE_DIR/copy.json"
 [ -z "${BACKUP_DIRECTORY-}" ] || missing_backups 2>/dev/null
 encoded renewal "$RENEWAL_STATE_PATH"
 encoded rewind "$REWIND_MARK_PATH"
+lock_record
 for file in "$JOBS_DIR"/*.json; do encoded "job\t${file##*/}" "$file"; done
 encoded binaries "$BINARIES_STAMP"
 [ -f "$MACHINES_PATH" ] && while read -r name address _; do printf 'admitted\t%s\t%s\n' "$name" "$address"; done < "$MACHINES_PATH"

@@ -24,6 +24,7 @@ import { type HardwareReport, parseHardwareReport } from '../../node/facts/hardw
 import { parseHostFacts } from '../../node/facts/host-facts.ts';
 import type { JobRecord } from '../../node/facts/jobs.ts';
 import { parseAdoptedMark } from '../../node/facts/layout.ts';
+import { parseLock } from '../../node/facts/lock-holder.ts';
 import { parseRewindMark } from '../../node/facts/rewind-mark.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/host/kernel-settings.ts';
 import { renderScript } from '../../node/scripts/script.ts';
@@ -221,7 +222,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...parseEndpointFacts(of('endpoint')),
     ...parseBackup(of('backup'), of('missing-backup').flat()),
     ...parseJobs(of('job')),
-    ...rewindOf(lines('rewind')[0]),
+    ...marksOfRuns(lines('rewind')[0], of('lock')[0]),
   };
 }
 
@@ -274,8 +275,8 @@ function parseJobs(records: string[][]): Pick<MachineFacts, 'jobs'> {
   return jobs.length === 0 ? {} : { jobs: Object.fromEntries(jobs) };
 }
 
-function rewindOf(data: string | undefined): Pick<MachineFacts, 'rewind'> {
-  return data === undefined ? {} : { rewind: parseRewindMark(fromBase64(data)) };
+function marksOfRuns(rewind?: string, lock?: readonly string[]): Pick<MachineFacts, 'rewind' | 'lock'> {
+  return { ...(rewind !== undefined && { rewind: parseRewindMark(fromBase64(rewind)) }), ...parseLock(lock) };
 }
 
 /** Ignores a truncated state, for example after a full disk. */

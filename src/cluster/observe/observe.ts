@@ -51,6 +51,7 @@ import { clusterView } from '../view/view.ts';
 import { configuredPaths, readOpenDirectories } from '../volumes/open-directories.ts';
 import { withMachineNames } from './lease-holders.ts';
 import { observedAddons, readKube } from './read-kube.ts';
+import { observeRun } from './run.ts';
 import { observeStored } from './stored.ts';
 
 /** An election takes a second or two. */
@@ -100,6 +101,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     observeAlertmanagerFile(monitoring.alertmanagerConfig),
   ]);
   const mesh = meshOf(fleet.spec);
+  const run = await observeRun(fleet, machines);
   const base = {
     takenAtMs: takenAtMs + clocksOf({ machines }).offsetMs,
     machines,
@@ -116,6 +118,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     ...(fleet.spec.hostFiles && { hostFiles: await readHostFiles(fleet.spec) }),
     ...(await observeBgpPassword(ctx, fleet.spec)),
     vipHolders: vipHolders(fleet, machines),
+    ...(run && { run }),
   };
   const observed = { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
   const addons = (isPresent(observed.kube) && observedAddons(observed.kube)) || [];

@@ -16,6 +16,7 @@ import { HEALTH_CONDITIONS, healthNotes } from '../health/health.ts';
 import { clusterBackups, type FailedBackup } from '../machines/backup-attempts.ts';
 import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
 import type { Observation } from '../observed.ts';
+import type { ObservedRun } from '../view/run.ts';
 import { clusterView, type MemberView, type Quorum } from '../view/view.ts';
 
 /** What `quorate status` shows, as data. */
@@ -85,6 +86,8 @@ export interface StatusReport {
   readonly unread?: readonly string[];
   /** What people should know although nothing fails. */
   readonly notes: readonly Note[];
+  /** Absent if no run is in progress, and none was interrupted. */
+  readonly run?: ObservedRun;
 }
 
 /** Backups of the cluster. Times are ISO 8601. */
@@ -170,6 +173,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
     warnings: evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed'),
     ...(unread.length === 0 ? {} : { unread }),
     notes: healthNotes(spec, observed),
+    ...(observed.run && { run: observed.run }),
   };
 }
 

@@ -38,6 +38,23 @@ const POLICIES_MS = 30_000;
 const READY_MS = 2_500;
 const MAX_SHOWN = 40;
 
+/** Starts anew when the fleet changes. `latest` is null while the cluster records nothing. */
+export function followConnections(ctx: Context, fleet: () => Fleet): { latest(): Connections | null; close(): void } {
+  let known: Fleet | undefined;
+  let watch: ConnectionWatch | undefined;
+  return {
+    latest: () => {
+      if (known !== fleet()) {
+        known = fleet();
+        watch?.close();
+        watch = watchConnections(ctx, known);
+      }
+      return watch?.latest() ?? null;
+    },
+    close: () => watch?.close(),
+  };
+}
+
 /** Undefined for a cluster that records nothing. */
 export function watchConnections(ctx: Context, fleet: Fleet): ConnectionWatch | undefined {
   try {

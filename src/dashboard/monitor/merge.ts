@@ -57,7 +57,15 @@ function machineNow(machine: ObservedMachine, samples: LatestSamples): ObservedM
   const sample = sampleOf(samples, name);
   // The machine's facts come with the next full inspection.
   if (facts === undefined) return power === 'running' || sample !== undefined ? { name, state: 'running' } : machine;
-  return sample?.backends === undefined ? machine : { ...machine, facts: { ...facts, backends: sample.backends } };
+  if (sample === undefined) return machine;
+  return { ...machine, facts: { ...facts, backends: sample.backends ?? facts.backends, lock: sample.lock } };
+}
+
+/** What a full inspection saw during a run needs that run as its explanation, until the next inspection. */
+export function mergeRuns(inspected: Observation['run'], sampled: Observation['run']): Observation['run'] {
+  if (inspected?.state !== 'running') return sampled;
+  if (sampled?.state !== 'running') return inspected;
+  return { ...inspected, ...sampled, machines: [...new Set([...sampled.machines, ...inspected.machines])].sort() };
 }
 
 function vipHoldersNow(

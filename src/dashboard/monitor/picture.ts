@@ -1,9 +1,10 @@
 // The read model of the dashboard and `status --watch`. Plain data, sent to browsers as JSON.
 
 import type { AssessmentSummary } from '../../assess/summary.ts';
+import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import type { RunSummary } from '../../change/records/run-report.ts';
 import type { PublishedSituation } from '../../cluster/findings/views.ts';
-import type { StatusReport } from '../../cluster/status/status.ts';
+import type { JudgedStatus } from '../../diagnosis/cluster-status.ts';
 import type { Headroom } from '../../diagnosis/reports/types.ts';
 
 /** The cluster as last seen. Times are milliseconds since the epoch. */
@@ -11,7 +12,16 @@ export interface ClusterState {
   readonly takenAtMs: number;
   /** When `status.quorum.survives` last changed; absent if it has not changed since the watcher started. */
   readonly survivesSinceMs?: number;
-  readonly status: StatusReport;
+  /** The age of the last full inspection, which reads certificates, backups and limits. */
+  readonly inspectedAgoMs?: number;
+  /** Why that inspection could not be renewed. The verdict is then not current. */
+  readonly outdated?: string;
+  /** Why the cluster file cannot be read now. The picture has its earlier settings. */
+  readonly settingsProblem?: string;
+  readonly status: Omit<JudgedStatus, 'situations' | 'headroom'>;
+  readonly unlisted?: readonly UnlistedNode[];
+  /** The backup key, while this host has the only copy. */
+  readonly backupKey?: UncopiedKey;
   /** What single failures do to workloads. */
   readonly assessment?: AssessmentSummary;
   /** As of the last full inspection. */
@@ -22,6 +32,14 @@ export interface ClusterState {
   readonly situations: readonly PublishedSituation[];
   /** Absent without monitoring, or when Prometheus does not answer. */
   readonly alerts?: readonly Alert[];
+}
+
+/** A node that the cluster has, and cluster.yaml lacks: it is about to leave, or somebody else has joined it. */
+export interface UnlistedNode {
+  readonly name: string;
+  readonly zone?: string;
+  readonly ready: boolean;
+  readonly schedulable: boolean;
 }
 
 /** An alert of Prometheus. Its texts come from the cluster: they are shown as text, never as HTML. */

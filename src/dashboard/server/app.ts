@@ -3,7 +3,7 @@ import { type Context, Hono } from 'hono';
 import { compress } from 'hono/compress';
 import type { StatusCode } from 'hono/utils/http-status';
 import { QuorateError, toQuorateError } from '../../core/errors.ts';
-import type { ConnectionWatch } from '../monitor/connections.ts';
+import type { Connections } from '../monitor/connections.ts';
 import type { ClusterStateSource } from '../monitor/source.ts';
 import {
   type AccessKeys,
@@ -22,7 +22,7 @@ export interface DashboardDependencies {
   readonly source: ClusterStateSource;
   readonly records: RecordStore;
   /** Absent for clusters that record no connections. */
-  readonly connections?: Pick<ConnectionWatch, 'latest'>;
+  readonly connections?: { latest(): Connections | null };
   readonly assets: ReadonlyMap<string, Asset>;
   readonly keys: AccessKeys;
   /** Different for each dashboard on this host: its port. */

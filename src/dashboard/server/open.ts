@@ -1,14 +1,12 @@
 // Watches a cluster, and serves the dashboard for it.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { openFleet } from '../../change/open/open-fleet.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { runtimeDir } from '../../core/files/paths.ts';
 import { createScratchDir } from '../../core/files/scratch.ts';
 import { runCommand } from '../../core/processes/command.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
-import { watchConnections } from '../monitor/connections.ts';
+import { followConnections } from '../monitor/connections.ts';
 import type { Watch } from '../monitor/watch.ts';
 import { readAssets } from './assets.ts';
 import { type ListenOptions, refuseExposedAddress, startDashboard } from './listen.ts';
@@ -32,17 +30,17 @@ export interface OpenDashboard {
 /** Throws the errors of `watch` and startDashboard. */
 export async function openDashboard(
   ctx: Context,
-  spec: ClusterSpec,
   watch: () => Promise<Watch>,
   { listen, drillCommand }: DashboardOptions,
 ): Promise<OpenDashboard> {
   refuseExposedAddress(listen, drillCommand !== undefined);
   const assets = await readAssets();
   const source = await watch();
+  const spec = () => source.fleet().spec;
   const startDrill = drillCommand === undefined ? undefined : drillStarter(spec, drillCommand);
   const records = storedRecords(ctx, spec, startDrill);
-  const connections = watchConnections(ctx, openFleet(ctx, spec));
-  const parts = { cluster: spec.name, source, records, assets, connections };
+  const connections = followConnections(ctx, source.fleet);
+  const parts = { cluster: spec().name, source, records, assets, connections };
   try {
     const { url, urls, token, close } = await startDashboard(parts, listen);
     ctx.redactor.add(token);
@@ -51,7 +49,7 @@ export async function openDashboard(
       openBrowser: () => openBrowser(ctx, url),
       close: async () => {
         source.close();
-        connections?.close();
+        connections.close();
         await close();
       },
     };

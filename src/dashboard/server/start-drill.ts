@@ -14,9 +14,10 @@ const BEGIN_MS = 15_000;
 const PAUSE_MS = 200;
 
 /** Allows one drill at a time. */
-export function drillStarter(spec: ClusterSpec, argv: DrillCommand): (scenario: string) => Promise<void> {
+export function drillStarter(current: () => ClusterSpec, argv: DrillCommand): (scenario: string) => Promise<void> {
   let running: DetachedProcess | undefined;
   return async (scenario) => {
+    const spec = current();
     refuseUnfit(spec, scenario);
     if (running !== undefined || (await newestRunning(spec)) !== undefined)
       throw new QuorateError('LOCKED', `cluster ${spec.name} is locked: another command is in progress`);

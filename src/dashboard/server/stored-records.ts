@@ -14,8 +14,12 @@ import type { DrillEntry, DrillRun, RecordStore } from './records.ts';
 
 const LISTED_RUNS = 30;
 
-export function storedRecords(ctx: Context, spec: ClusterSpec, startDrill?: RecordStore['startDrill']): RecordStore {
-  const cluster = spec.name;
+export function storedRecords(
+  ctx: Context,
+  current: () => ClusterSpec,
+  startDrill?: RecordStore['startDrill'],
+): RecordStore {
+  const cluster = current().name;
   /** Runs that have ended do not change. */
   const ended = new Map<string, DrillRun>();
   const drillRun = async (id: string): Promise<DrillRun[]> => {
@@ -27,6 +31,7 @@ export function storedRecords(ctx: Context, spec: ClusterSpec, startDrill?: Reco
     runs: () => listRuns({ cluster, limit: LISTED_RUNS }),
     run: (id) => showRun(id, { cluster }),
     drills: async () => {
+      const spec = current();
       const scenarios = await listScenarios(ctx, spec);
       const catalogue: DrillEntry[] = scenarios.map((entry) => ({
         ...entry,

@@ -5,8 +5,10 @@ import type { Point, Update } from '../monitor/picture.ts';
 import { type ConnectionState, INITIAL_STATE, type LiveState, withUpdate } from './model/live.ts';
 
 const RETRY_MS = 2000;
-/** Updates come every few seconds. After this long without an update, the connection may be dead. */
-const UNRESPONSIVE_MS = 30_000;
+/** A new picture comes every five seconds. After this long without one, the server hangs or is out of reach. */
+const UNRESPONSIVE_MS = 15_000;
+/** Updates within this time are drawn together. A hidden tab has no frames, and its title must change too. */
+const BATCH_MS = 16;
 
 /** Throws an Error with the server's message. */
 export async function get<T>(path: string): Promise<T> {
@@ -26,26 +28,29 @@ export async function readErrorMessage(answer: Response): Promise<string> {
 }
 
 /**
- * Calls `onChange` at most once a frame. Reconnects until the server no longer knows this page's session. Returns a
+ * Calls `onChange` after each batch of updates. Reconnects until the server no longer knows this page's session. Returns a
  * function that disconnects.
  */
 export function connect(onChange: (live: LiveState) => void): () => void {
   let live = INITIAL_STATE;
-  let frame = 0;
+  let batch: ReturnType<typeof setTimeout> | undefined;
   let stream: EventSource | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   const change = (next: LiveState) => {
     live = next;
-    frame ||= requestAnimationFrame(() => {
-      frame = 0;
+    batch ??= setTimeout(() => {
+      batch = undefined;
       onChange(live);
-    });
+    }, BATCH_MS);
   };
   const setLink = (link: ConnectionState) => change({ ...live, link });
   const hear = ({ data }: MessageEvent<string>) => {
-    change({ ...withUpdate(live, JSON.parse(data) as Update), link: 'live', heardAtMs: Date.now() });
-    watch(UNRESPONSIVE_MS);
+    const update = JSON.parse(data) as Update;
+    // A new connection begins with the last picture, however old that is.
+    const isNew = update.type === 'picture' && update.data.takenAtMs !== live.picture?.takenAtMs;
+    change({ ...withUpdate(live, update), ...(isNew && { link: 'live', heardAtMs: Date.now() }) });
+    if (isNew) watch(UNRESPONSIVE_MS);
   };
   const open = () => {
     stream?.close();
@@ -58,12 +63,15 @@ export function connect(onChange: (live: LiveState) => void): () => void {
   };
   const watch = (ms: number) => {
     clearTimeout(timer);
-    timer = setTimeout(open, ms);
+    timer = setTimeout(() => {
+      setLink('lost');
+      open();
+    }, ms);
   };
   const lose = async () => {
     stream?.close();
     setLink('lost');
-    const answer = await fetch('api/picture').catch(() => undefined);
+    const answer = await fetch('api/picture', { signal: AbortSignal.timeout(UNRESPONSIVE_MS) }).catch(() => undefined);
     if (answer?.status === 401) {
       clearTimeout(timer);
       setLink('ended');
@@ -72,7 +80,7 @@ export function connect(onChange: (live: LiveState) => void): () => void {
   open();
   return () => {
     clearTimeout(timer);
-    cancelAnimationFrame(frame);
+    clearTimeout(batch);
     stream?.close();
   };
 }

@@ -3,28 +3,40 @@
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
 import { repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
 import { broken, type Finding, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import { commandToFinish } from '../../cluster/findings/run-notes.ts';
 import { hasJustStarted } from '../../cluster/findings/starting.ts';
 import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
 import type { Observation } from '../../cluster/observed.ts';
+import { interruptedRunOf, runOrigin, unfinishedWords } from '../../cluster/view/run.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { fold } from '../fold.ts';
 
-function unfinishedRuns(spec: ClusterSpec, observed: Observation, reboots: RebootProgress): readonly Situation[] {
+/** `troubled`: machines with a finding that a run may have left. */
+function unfinishedRuns(
+  spec: ClusterSpec,
+  observed: Observation,
+  reboots: RebootProgress,
+  troubled: readonly string[],
+): readonly Situation[] {
+  const run = interruptedRunOf(observed);
+  const command = run && commandToFinish(run);
+  const isChange = command !== undefined && run?.hasPlan && run.verb !== 'machine reboot';
   const names = spec.machines.map(({ name }) => name);
   const rebooting = names.filter((name) => reboots.get(name)?.stage === 'started');
   const changing = names.filter((name) => {
     const { facts, node } = clusterView(spec, observed).machine(name);
     const isMarked = [LAST_GOOD_MARK, HOLD_CONFLIST_PATH].some((path) => facts?.files[path] !== undefined);
-    return isMarked || (node?.cordonedFor === CORDON_MARK && !rebooting.includes(name));
+    const isLeft = isChange && run.machines.includes(name) && troubled.includes(name);
+    return isMarked || ((node?.cordonedFor === CORDON_MARK || isLeft) && !rebooting.includes(name));
   });
   const isRepair = rebooting.length === 1 && reboots.get(rebooting[0] ?? '')?.repair !== undefined;
   const about = (what: string, machines: readonly string[]) => ({
     id: 'changed-by-hand' as const,
     isOfRun: true as const,
-    title: `${what} of ${abbreviateNames(machines)} is in progress, or was interrupted`,
+    title: `${what} of ${abbreviateNames(machines)} ${unfinishedWords(observed)}`,
     found: machines.map((name) => `${name} is still out of service`),
     machines,
     breaks: 'machines' as const,
@@ -34,15 +46,32 @@ function unfinishedRuns(spec: ClusterSpec, observed: Observation, reboots: Reboo
     `quorate machine reboot ${rebooting.join(' ')}${isRepair ? ' --repair' : ''}`,
     'continues where the run stopped',
   );
-  return [
-    ...(rebooting.length > 0 ? [{ ...about(isRepair ? 'the repair' : 'the reboot', rebooting), ...reboot }] : []),
-    ...(changing.length > 0 ? [{ ...about('a change', changing), ...repairWithUp('resumes the change') }] : []),
-  ];
+  const named = (machines: readonly string[], isReboot: boolean): Partial<Situation> => {
+    // Marks on other machines are those of an earlier run.
+    const isOwn = run?.hasPlan && machines.some((name) => run.machines.includes(name));
+    if (!isOwn || command === undefined || isReboot !== (run.verb === 'machine reboot')) return {};
+    const does = `continues where the run stopped; use the cluster.yaml that ${run.who} used`;
+    return {
+      title: `${run.command} was interrupted at ${abbreviateNames(machines)} (${runOrigin(run)})`,
+      command,
+      does,
+    };
+  };
+  const ofReboot = {
+    ...about(isRepair ? 'the repair' : 'the reboot', rebooting),
+    ...reboot,
+    ...named(rebooting, true),
+  };
+  const ofChange = { ...about('a change', changing), ...repairWithUp('resumes the change'), ...named(changing, false) };
+  return [...(rebooting.length > 0 ? [ofReboot] : []), ...(changing.length > 0 ? [ofChange] : [])];
 }
 
 /** What a run leaves behind, or ends by itself. Any other finding on its machine would stop it again. */
 function isTrace(observed: Observation, situation: Situation): boolean {
   const { id, kind, needsUp, layer, machine = '', remedy, isStopped } = situation;
+  const run = interruptedRunOf(observed);
+  const isUnjoined = id.startsWith('etcd-') || observed.machines[machine]?.state === 'absent';
+  if (isUnjoined && run?.hasPlan && run.machines.includes(machine)) return true;
   if (id === 'machine-down' || id === 'control-plane-lost') return observed.machines[machine]?.state === 'unreachable';
   if (isStopped || id === 'changed-by-hand') return true;
   return layer !== 'machine' && (kind === 'inspect' || needsUp === true || remedy !== undefined);
@@ -54,7 +83,8 @@ export function withUnfinishedRuns(
   reboots: RebootProgress,
   situations: readonly Situation[],
 ): readonly Situation[] {
-  return unfinishedRuns(spec, observed, reboots).reduce((all, run) => {
+  const troubled = situations.filter((one) => isTrace(observed, one)).flatMap(machinesOf);
+  return unfinishedRuns(spec, observed, reboots, troubled).reduce((all, run) => {
     const busy = machinesOf(run);
     const isOwn = (one: Situation) =>
       machinesOf(one).length === 0 ? one.id === 'etcd-silent' : machinesOf(one).every((name) => busy.includes(name));
@@ -92,4 +122,9 @@ export function withoutRebootNotes(reboots: RebootProgress, notes: readonly Find
     ({ id, machine = '' }) =>
       (id !== 'reboot-unfinished' && id !== 'node-down') || reboots.get(machine)?.stage !== 'started',
   );
+}
+
+/** A situation already says how to finish the run. */
+export function withoutRepeatedRun(situations: readonly Situation[], notes: readonly Finding[]): readonly Finding[] {
+  return situations.some(({ isOfRun }) => isOfRun) ? notes.filter(({ id }) => id !== 'run-interrupted') : notes;
 }

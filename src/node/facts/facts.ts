@@ -6,6 +6,7 @@ import type { HardwareReport } from './hardware-report.ts';
 import type { HostFacts } from './host-facts.ts';
 import type { JobName, JobRecord } from './jobs.ts';
 import type { AdoptedMark, Layout, LayoutComponentName } from './layout.ts';
+import type { OperatorLock } from './lock-holder.ts';
 import type { RewindMark } from './rewind-mark.ts';
 
 /** Installed programs by path, as JSON. */
@@ -260,6 +261,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly renewal?: RenewalState;
   /** It may be stale: see unfinishedRewind. */
   readonly rewind?: RewindMark;
+  /** It may have expired: see observeRun. */
+  readonly lock?: OperatorLock;
   /** The scheduled jobs that are running or have failed. */
   readonly jobs?: Readonly<Partial<Record<JobName, JobRecord>>>;
 }

@@ -36,6 +36,7 @@ import layout from './lib/layout.sh';
 import lease from './lib/lease.sh';
 import lock from './lib/lock.sh';
 import lockHolder from './lib/lock-holder.sh';
+import lockRecord from './lib/lock-record.sh';
 import machineFiles from './lib/machine-files.sh';
 import metrics from './lib/metrics.sh';
 import movedPeers from './lib/moved-peers.sh';
@@ -104,6 +105,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   lease,
   lock,
   'lock-holder': lockHolder,
+  'lock-record': lockRecord,
   'machine-files': machineFiles,
   metrics,
   'moved-peers': movedPeers,

@@ -17,7 +17,13 @@ const HOUR = 3_600_000;
 
 /** The picture of an observation, as the watcher makes it. */
 export function pictureOf({ spec, observed }: Model): ClusterState {
-  return { ...buildClusterState(spec, observed), survivesSinceMs: observed.takenAtMs - 26 * HOUR };
+  return { ...decidedPicture(spec, observed), survivesSinceMs: observed.takenAtMs - 26 * HOUR };
+}
+
+/** Made-up observations lack the probes of an inspection, which leaves their conditions undecided. */
+export function decidedPicture(spec: ClusterSpec, observed: Seen): ClusterState {
+  const picture = buildClusterState(spec, observed);
+  return { ...picture, status: { ...picture.status, undecided: undefined } };
 }
 
 /** A healthy cluster with machines in three zones, a backup of two hours ago and a rehearsal. */

@@ -34,5 +34,9 @@ export async function serveState(
   const parts = { cluster: spec.name, source, records, assets: await readAssets(assets) };
   const recorded = connections === undefined ? {} : { connections: { latest: () => connections(Date.now()) } };
   const dashboard = await startDashboard({ ...parts, ...recorded }, { port: 0 });
-  return { ...dashboard, source };
+  // As the watcher does. Without new pictures, the page turns grey.
+  const beat = setInterval(() => {
+    source.tell({ type: 'picture', data: { ...source.current(), takenAtMs: Date.now() } });
+  }, 5_000).unref();
+  return { ...dashboard, source, close: () => dashboard.close().finally(() => clearInterval(beat)) };
 }

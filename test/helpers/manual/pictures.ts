@@ -1,7 +1,7 @@
 // Pictures of clusters that do not exist, made by the functions that make real ones.
 
-import { buildClusterState } from '../../../src/dashboard/monitor/compose.ts';
 import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
+import { decidedPicture } from '../dashboard/pictures.ts';
 import { healthyCluster, type Seen } from '../observed.ts';
 import { makeSpec } from '../spec/spec.ts';
 
@@ -9,7 +9,7 @@ import { makeSpec } from '../spec/spec.ts';
 export async function twoPictures(): Promise<readonly [ClusterState, ClusterState]> {
   const spec = makeSpec();
   const healthy = await healthyCluster(spec);
-  return [buildClusterState(spec, healthy), buildClusterState(spec, switchedOff(healthy, 'cp1'))];
+  return [decidedPicture(spec, healthy), decidedPicture(spec, switchedOff(healthy, 'cp1'))];
 }
 
 /** The same cluster after machines lost their power. */

@@ -6,6 +6,8 @@ import { DEADLINE_MS, until } from '../wait.ts';
 /** A page that shows the cluster. */
 export interface ClusterPage {
   readonly page: Page;
+  /** Sends it to the command. */
+  signal(name: NodeJS.Signals): void;
   /** Ends browser and command. */
   close(): Promise<void>;
 }
@@ -30,7 +32,7 @@ export async function openPage(file: string): Promise<ClusterPage> {
     page.setDefaultTimeout(DEADLINE_MS);
     await page.goto(url);
     await page.locator('#verdict').waitFor();
-    return { page, close };
+    return { page, close, signal: (name) => void command.kill(name) };
   } catch (error) {
     await close();
     throw error;

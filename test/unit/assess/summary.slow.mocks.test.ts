@@ -114,7 +114,7 @@ describe('beside an observation', () => {
   });
 });
 
-it('the dashboard assesses once for each inspection, and pauses for 30 times as long as that took', async () => {
+it('the dashboard assesses again after a pause of 30 times as long as that took', async () => {
   await serve();
   vi.useFakeTimers({ toFake: ['Date'] });
   const pass = (ms: number) => vi.setSystemTime(Date.now() + ms);
@@ -123,18 +123,17 @@ it('the dashboard assesses once for each inspection, and pauses for 30 times as 
     onChange = resolve;
   });
   const connections = vi.mocked(connectKube).mockClear().mock;
-  const watch = watchAssessment(ctx, fleet, onChange);
-  watch.ask(healthy);
-  watch.ask({ ...healthy });
+  const watch = watchAssessment(ctx, onChange);
+  watch.ask({ fleet, observed: healthy });
+  watch.ask({ fleet, observed: healthy });
   expect(watch.latest().verdict).toBe('unknown');
   pass(2_000);
   await changed;
   expect(watch.latest().verdict).toBe('at-risk');
   pass(59_000);
-  watch.ask({ ...healthy });
-  pass(2_000);
-  watch.ask(healthy);
+  watch.ask({ fleet, observed: healthy });
   expect(connections.calls).toHaveLength(1);
-  watch.ask({ ...healthy });
+  pass(2_000);
+  watch.ask({ fleet, observed: healthy });
   expect(connections.calls).toHaveLength(2);
 });

@@ -1,4 +1,5 @@
 // `quorate machine stop`: shuts down some machines, or the whole cluster (docs/guides/shutdown.md).
+
 import { healthyMachines, runBackupUnit } from '../../../backup-archive/run-unit.ts';
 import { refuseSplit } from '../../../cluster/etcd/split.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
@@ -18,6 +19,7 @@ import { quorumRiskOfStopping } from '../../engine/gate.ts';
 import { leaveBalancer } from '../../load-balancers/external-balancer.ts';
 import { isOperatorHost } from '../../machine/boot.ts';
 import { STOP_VERB, withOperatorLock } from '../../records/operator-lock.ts';
+import { RunDescription } from '../../records/run-description.ts';
 import { warnOfConsequences } from './consequences.ts';
 import { pauseScheduler } from './pause-scheduler.ts';
 import { powerOff, requestPowerOff } from './power-off.ts';
@@ -62,7 +64,7 @@ export async function stopMachines(
   ctx: Context,
   fleet: Fleet,
   machines: readonly MachineSpec[],
-  { confirm, endMs }: StopOptions,
+  { confirm, endMs, description }: StopOptions & { readonly description?: RunDescription },
 ): Promise<StopReport> {
   const names = machines.map(({ name }) => name);
   const isWhole = fleet.spec.machines.every(({ name }) => names.includes(name));
@@ -75,7 +77,8 @@ export async function stopMachines(
   const risks = isWhole ? [describeOutage(shutdown)] : risksOfSome(shutdown);
   if (risks.length > 0) await confirm(risks.join('; '));
   // A fence watcher does nothing while another run has the lock.
-  const report = await withOperatorLock(ctx, fleet, observed, STOP_VERB, async (alone) => {
+  const run = description ?? (await RunDescription.of(ctx, STOP_VERB, names));
+  const report = await withOperatorLock(ctx, fleet, observed, run, async (alone) => {
     if (isWhole) return stopCluster(alone, shutdown);
     await leaveBalancer(alone, fleet, observed, names);
     return powerOffInOrder(alone, shutdown);

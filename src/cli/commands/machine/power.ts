@@ -49,10 +49,10 @@ export function powerMachines(
   const machines = names.length === 0 ? spec.machines : [...new Set(names)].map((name) => machineNamed(fleet, name));
   const taken = machines.map(({ name }) => name);
   // Like a real power failure, this may happen at any time, even during an `up`.
-  const settings: ChangeSettings = { verb: `machine ${verb}`, isMinor: verb === 'kill' };
-  return changeCluster(ctx, spec, settings, async () => {
+  const settings: ChangeSettings = { verb: `machine ${verb}`, isMinor: verb === 'kill', changes: taken };
+  return changeCluster(ctx, spec, settings, async ({ description }) => {
     if (verb === 'stop') {
-      const report = await stopMachines(ctx, fleet, machines, options);
+      const report = await stopMachines(ctx, fleet, machines, { ...options, description });
       // The driver knows that these machines still run. Of a host, that is only unknown.
       if (provider !== undefined && report.skipped !== undefined) throw notStopped(report.skipped);
       return { verb, ...report };

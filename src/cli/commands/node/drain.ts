@@ -77,7 +77,7 @@ export async function drainNodes(
   const { spec, fleet, kube } = tools;
   const start = Date.now();
   const nodes = await nodesNamed(kube, names);
-  const drained = await changeCluster(ctx, spec, { verb: 'node drain' }, async ({ alone }) => {
+  const drained = await changeCluster(ctx, spec, { verb: 'node drain', changes: nodes }, async ({ alone }) => {
     const observed = await tools.observe();
     await confirm(nodes, quorumRiskOfStopping(spec, observed, nodes));
     const steps = { ...createToolbox(fleet), kube: async () => kube };

@@ -6,6 +6,7 @@ import { machinesWithSharedPki } from '../../../pki/shared.ts';
 import { etcdMachines, type MachineSpec } from '../../../spec/types.ts';
 import type { Check } from '../../findings/condition.ts';
 import { broken, type SituationRule } from '../../findings/finding.ts';
+import { unfinishedWords } from '../../view/run.ts';
 import { describeRewind, finishingCommand, unfinishedRewind } from '../../view/unfinished-rewind.ts';
 import { standInHost } from '../../view/view.ts';
 import { outageWithout } from './quorum.ts';
@@ -22,7 +23,7 @@ export const unfinishedRun: SituationRule = (spec, observed) => {
   const stopped = machinesWithSharedPki(spec).map(({ name }) => name);
   const covers = [...broken('machines', mark.leaving), ...broken('services', stopped)];
   const about = {
-    title: `${describeRewind(mark)} was interrupted, or is still running`,
+    title: `${describeRewind(mark)} ${unfinishedWords(observed)}`,
     ...(!hasReached(mark, 'checks') && { breaks: 'etcd-quorum' as const, covers }),
     kind: 'repair',
     command: finishingCommand(mark),

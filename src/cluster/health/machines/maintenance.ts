@@ -15,6 +15,7 @@ import type { Cover } from '../../fencing/fence-watcher.ts';
 import type { Finding } from '../../findings/finding.ts';
 import type { Observation, ObservedMachine } from '../../observed.ts';
 import type { ObservedNode } from '../../observed-kube.ts';
+import { unfinishedWords } from '../../view/run.ts';
 
 const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
 const FENCE_PAGE = 'docs/guides/fence.md';
@@ -28,7 +29,7 @@ export function maintenanceNotes(spec: ClusterSpec, observed: Observation): read
     if (node === undefined || machine === undefined) return [];
     const hasNoSwitch = ssh !== undefined && devicesOf(spec, name).length === 0 && spec.powerOffCommand === undefined;
     const needsPerson = hasNoSwitch || cover?.unfenceable.includes(name) === true;
-    return [...fenceNotes(node, machine, needsPerson), ...unfinishedReboot(node), ...withdrawnRoutes(node)];
+    return [...fenceNotes(node, machine, needsPerson), ...unfinishedReboot(node, observed), ...withdrawnRoutes(node)];
   });
   return [...ofNodes, ...(cover ? failedChecks(cover) : []), ...requiredReboots(spec, observed)];
 }
@@ -57,9 +58,9 @@ function requiredReboots(spec: ClusterSpec, { machines }: Observation): readonly
   }));
 }
 
-function unfinishedReboot({ name, labels }: ObservedNode): readonly Finding[] {
+function unfinishedReboot({ name, labels }: ObservedNode, observed: Observation): readonly Finding[] {
   if (labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_REBOOT) return [];
-  const title = `${name} is out of service: its reboot is in progress, or was interrupted`;
+  const title = `${name} is out of service: its reboot ${unfinishedWords(observed)}`;
   return [
     {
       id: 'reboot-unfinished',

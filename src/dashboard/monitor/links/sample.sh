@@ -4,6 +4,7 @@
 # anything is read, so a slow part does not make the machine seem dead.
 export LC_ALL=C
 . lib/layout.sh
+. lib/lock-record.sh
 url=http://127.0.0.1:2381 ca='' certificate='' key=''
 if [ "$2" != - ] && ! is_built_by_quorate; then
   discover_layout </dev/null
@@ -15,6 +16,8 @@ fi
 while read -r question; do
   echo beat
   if [ "$question" = look ]; then
+    echo sample
+    lock_record </dev/null
     [ "$1" = - ] || { [ -n "$(ip -o -4 addr show to "$1" </dev/null)" ] && echo vip held || echo vip none; }
     [ "$2" = - ] || {
       curl -s --max-time $((3 * TIME_FACTOR)) ${ca:+--cacert "$ca"} ${key:+--cert "$certificate" --key "$key"} \

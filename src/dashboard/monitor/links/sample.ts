@@ -4,6 +4,7 @@
 import { parseBackends } from '../../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Machine } from '../../../machines/machine.ts';
+import { type OperatorLock, parseLock } from '../../../node/facts/lock-holder.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
 import { type ClusterSpec, etcdMachines, loadBalancers, type MachineSpec } from '../../../spec/types.ts';
 import { END_OF_RESPONSE } from './link.ts';
@@ -35,6 +36,7 @@ export interface MachineSample {
   readonly backends?: Readonly<Record<string, string>>;
   /** down: the etcd member does not respond. Absent if the machine has no member, or cannot query it. */
   readonly member?: MemberSample | 'down';
+  readonly lock?: OperatorLock;
 }
 
 /**
@@ -55,6 +57,12 @@ export function parseSample(lines: readonly string[]): MachineSample | undefined
     ...(vip === undefined ? {} : { holdsVip: vip === 'vip held' }),
     ...(member === undefined ? {} : { member }),
     ...(Object.keys(backends).length === 0 ? {} : { backends }),
+    ...parseLock(
+      own
+        .find((line) => line.startsWith('lock\t'))
+        ?.split('\t')
+        .slice(1),
+    ),
   };
 }
 

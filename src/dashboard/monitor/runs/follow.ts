@@ -1,7 +1,9 @@
 // Follows the journals of runs on this host that change a cluster.
+
 import { join } from 'node:path';
 import { JOURNAL_SUFFIX, runsDir } from '../../../change/records/journal.ts';
 import { listRuns, runIds } from '../../../change/records/runs.ts';
+import { isStillRunning } from '../../../core/processes/process.ts';
 import type { Activity, Update } from '../picture.ts';
 import { tailJournal } from './tail.ts';
 import { activityFormatter } from './words.ts';
@@ -31,17 +33,25 @@ export function followRuns(cluster: string, tell: (update: Update) => void, dir 
     const next = tailJournal(join(dir, `${id}${JOURNAL_SUFFIX}`));
     const wordsOf = activityFormatter(id);
     let isOther = false;
+    let pid: { readonly id: number; readonly atMs: number } | undefined;
     return async () => {
       for (const event of await next()) {
         // The file name can also match another cluster whose name ends with this cluster's name.
         if (event.code === 'run.started') isOther = event.data.cluster !== cluster;
         if (isOther) continue;
+        if (event.code === 'run.started' && event.data.pid !== undefined) pid = { id: event.data.pid, atMs: event.t };
+        if (event.code === 'run.finished') pid = undefined;
         const activity = wordsOf(event);
         if (activity !== undefined) {
           recent = [...recent, activity].slice(-KEPT_ACTIVITIES);
           tell({ type: 'activity', data: activity });
         }
         if (event.code === 'run.started' || event.code === 'run.finished') await tellRuns();
+      }
+      // A killed run writes no last event.
+      if (pid !== undefined && !(await isStillRunning(pid.id, pid.atMs))) {
+        pid = undefined;
+        await tellRuns();
       }
     };
   };

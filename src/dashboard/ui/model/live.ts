@@ -9,7 +9,7 @@ export type ConnectionState = 'connecting' | 'live' | 'lost' | 'ended';
 /** The page's state. Unchanged parts keep their object identity. */
 export interface LiveState {
   readonly link: ConnectionState;
-  /** Time of the last update, by the browser's clock. */
+  /** When the last new picture arrived, by the browser's clock. */
   readonly heardAtMs: number;
   readonly picture?: ClusterState;
   readonly points: Readonly<Partial<Record<SeriesId, readonly Point[]>>>;

@@ -119,11 +119,15 @@ export interface Worker {
   readonly word: string;
 }
 
-export function workersOf({ machines }: Status): readonly Worker[] {
-  return machines.flatMap((machine) => (machine.role === 'worker' ? [workerOf(machine)] : []));
+export function workersOf({ machines }: Status, unlisted: ClusterState['unlisted'] = []): readonly Worker[] {
+  const others = unlisted.map(({ name, zone, ready, schedulable }) => {
+    const worker = workerOf({ name, zone, schedulable, state: 'running', node: ready ? 'Ready' : 'NotReady' });
+    return { ...worker, word: `${worker.word}, not in cluster.yaml` };
+  });
+  return [...machines.flatMap((machine) => (machine.role === 'worker' ? [workerOf(machine)] : [])), ...others];
 }
 
-function workerOf(machine: MachineRow): Worker {
+function workerOf(machine: Omit<MachineRow, 'role' | 'address'>): Worker {
   const { name, zone = '', node, schedulable } = machine;
   const down = downLabel(machine);
   if (node === 'Ready' && down === undefined)

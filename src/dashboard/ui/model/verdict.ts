@@ -4,11 +4,11 @@ import { toleranceCaveats } from '../../../cluster/failover/describe.ts';
 import type { Situation } from '../../../cluster/findings/finding.ts';
 import { describePendingJoins } from '../../../cluster/view/pending-joins.ts';
 import { poweredOffText } from '../../../cluster/view/powered-off.ts';
-import { count } from '../../../core/terminal/format.ts';
+import { age, count } from '../../../core/terminal/format.ts';
 import type { ClusterState } from '../../monitor/picture.ts';
 
-/** warning: the next failure stops writes. bad: the cluster does not serve. */
-export type Tone = 'good' | 'warning' | 'bad';
+/** good: nothing is down. warning: something is, or the next failure stops writes. bad: the cluster does not serve. */
+export type Tone = 'good' | 'warning' | 'bad' | 'unknown';
 
 export interface HealthVerdict {
   readonly tone: Tone;
@@ -18,12 +18,50 @@ export interface HealthVerdict {
   readonly way?: Pick<Situation, 'title' | 'command' | 'does'>;
 }
 
-export function verdictOf({ status, situations }: ClusterState): HealthVerdict {
-  const [gravest] = situations;
-  return {
-    ...words(status),
-    ...(gravest === undefined ? {} : { way: gravest }),
-  };
+export function verdictOf(picture: ClusterState): HealthVerdict {
+  const { status } = picture;
+  const way = gravestFault(picture);
+  const { tone, headline, detail } = words(status);
+  const trouble = tone === 'good' ? troubleOf(picture) : undefined;
+  const about = { tone: trouble === undefined ? tone : 'warning', ...(way && { way }) } as const;
+  if (status.run?.state === 'running' && way === undefined)
+    return {
+      ...about,
+      headline: 'A change is in progress',
+      detail: status.run.isWhole ? `${headline}.` : `${headline}. ${detail}`,
+    };
+  return { ...about, headline: trouble === undefined ? headline : `${headline}, but ${trouble}`, detail };
+}
+
+/** A fault that has healed does not count. */
+export const gravestFault = ({ situations }: ClusterState): ClusterState['situations'][number] | undefined =>
+  situations.find(({ severity }) => severity !== 'past');
+
+/** The verdict of a picture that is not current. It advises nothing. */
+export function lastVerdictOf(picture: ClusterState, ageMs: number, why: string): HealthVerdict {
+  const detail = `${formatSentence(why)} The last verdict was: ${verdictOf(picture).headline}.`;
+  return { tone: 'unknown', headline: `Unknown: last seen ${age(ageMs)} ago`, detail };
+}
+
+/** Why a cluster that survives a failure is not green. */
+function troubleOf(picture: ClusterState): string | undefined {
+  const { status, assessment, unlisted = [], alerts = [] } = picture;
+  const down = [
+    ...status.machines.filter(({ state, node }) => state !== 'running' || node === 'NotReady' || node === 'absent'),
+    ...unlisted.filter(({ ready }) => !ready),
+  ];
+  if (down.length > 0) return down.length === 1 ? `${down[0]?.name} is down` : `${down.length} machines are down`;
+  if (assessment?.isDown) return 'a workload is down';
+  if (status.run?.state === 'interrupted' && isRunLeft(picture)) return 'a run was interrupted';
+  if (gravestFault(picture) || status.warnings.length > 0) return 'something has failed';
+  if (status.notes.some(({ severity }) => severity === 'blocked')) return 'a workload is blocked';
+  if (alerts.some(({ state, severity }) => state === 'firing' && severity === 'critical')) return 'an alert fires';
+  return status.undecided === undefined ? undefined : 'a check is undecided';
+}
+
+/** A lock can outlive all that its run has left. */
+function isRunLeft({ situations, status }: ClusterState): boolean {
+  return situations.some(({ isOfRun }) => isOfRun) || status.notes.some(({ id }) => id === 'run-interrupted');
 }
 
 function words({ quorum, failover, endpoint, machines }: ClusterState['status']): Omit<HealthVerdict, 'way'> {
@@ -80,7 +118,7 @@ export function voterSlots({ voters, up, needed }: ClusterState['status']['quoru
 /** Capitalises the first word, unless it is a name such as etcd. */
 export function capitalised(text: string): string {
   const [first = ''] = text.split(' ', 1);
-  const isWord = /^[a-z]+$/.test(first) && first !== 'etcd';
+  const isWord = /^[a-z]+$/.test(first) && first !== 'etcd' && first !== 'quorate';
   return isWord ? first.charAt(0).toUpperCase() + text.slice(1) : text;
 }
 

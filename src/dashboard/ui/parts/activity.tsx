@@ -1,15 +1,28 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Activity } from '../../monitor/picture.ts';
 
 /** The messages of a run. Scrolls to the newest, unless the reader has scrolled up. */
 export function ActivityLog({ activity }: { readonly activity: readonly Activity[] }) {
   const log = useRef<HTMLDivElement>(null);
   const isAtEnd = useRef(true);
-  useEffect(() => {
+  /** The size at which the log was last scrolled to its end. */
+  const size = useRef('');
+  const sizeNow = () => `${log.current?.clientWidth} ${log.current?.scrollHeight}`;
+  const follow = () => {
     if (log.current && isAtEnd.current) log.current.scrollTop = log.current.scrollHeight;
-  }, [activity]);
-  if (activity.length === 0) return null;
+    size.current = sizeNow();
+  };
+  const isEmpty = activity.length === 0;
+  useLayoutEffect(follow, [activity]);
+  useEffect(() => {
+    const observer = new ResizeObserver(follow);
+    if (log.current) observer.observe(log.current);
+    return () => observer.disconnect();
+  }, [isEmpty]);
+  if (isEmpty) return null;
   const onScroll = () => {
+    // Lines that wrap anew move the content too, and that is not the reader's doing.
+    if (sizeNow() !== size.current) return follow();
     const { scrollTop = 0, clientHeight = 0, scrollHeight = 0 } = log.current ?? {};
     isAtEnd.current = scrollTop + clientHeight > scrollHeight - 20;
   };

@@ -1,13 +1,15 @@
 import { age } from '../../../core/terminal/format.ts';
 import type { Alert, ClusterState } from '../../monitor/picture.ts';
-import { formatSentence } from '../model/verdict.ts';
+import { formatSentence, gravestFault } from '../model/verdict.ts';
 import { Command } from './command.tsx';
 
 /** Alerts, failed health conditions, notes, and situations except the first, which is at the top of the page. */
 export function ProblemsSection({ picture }: { readonly picture: ClusterState }) {
   const { situations, alerts = [], status, takenAtMs } = picture;
-  const others = situations.slice(1);
-  if (others.length + alerts.length + status.warnings.length + status.notes.length === 0) return null;
+  const others = situations.filter((one) => one !== gravestFault(picture));
+  const { warnings, undecided = [] } = status;
+  const reminders = remindersOf(picture);
+  if ([others, alerts, warnings, undecided, status.notes, reminders].every(({ length }) => length === 0)) return null;
   return (
     <section aria-labelledby="attention">
       <h2 id="attention">Needs attention</h2>
@@ -32,6 +34,20 @@ export function ProblemsSection({ picture }: { readonly picture: ClusterState })
             <p>{detail}</p>
           </li>
         ))}
+        {undecided.map(({ id, title, detail }) => (
+          <li key={id}>
+            <b>Unknown: {title}</b>
+            <p>{detail}</p>
+          </li>
+        ))}
+        {reminders.map(([text, command]) => (
+          <li key={command}>
+            <b>{text}</b>
+            <p>
+              Fix: <code>{command}</code>
+            </p>
+          </li>
+        ))}
         {status.notes.map(({ id, text, fix, fixKind, more }) => (
           <li key={text}>
             <b>{id === 'next-boot' ? text : formatSentence(text)}</b>
@@ -46,6 +62,16 @@ export function ProblemsSection({ picture }: { readonly picture: ClusterState })
       </ul>
     </section>
   );
+}
+
+/** What `quorate status` shows outside its notes. */
+function remindersOf({ assessment, backupKey, status }: ClusterState): readonly (readonly [string, string])[] {
+  const crowded = status.run?.state === 'running' ? undefined : assessment?.crowded;
+  const key = 'A restore after the loss of all machines and this host needs the backup key, and only this host has it.';
+  return [
+    ...(crowded ? [[`Crowded on one node or zone: ${crowded.join(', ')}.`, 'quorate up --rebalance'] as const] : []),
+    ...(backupKey ? [[key, backupKey.export] as const] : []),
+  ];
 }
 
 function AlertItem({ alert, now }: { readonly alert: Alert; readonly now: number }) {

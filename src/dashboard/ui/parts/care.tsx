@@ -4,7 +4,7 @@ import type { ClusterState } from '../../monitor/picture.ts';
 
 type Status = ClusterState['status'];
 
-export function MaintenanceSection({ status, headroom }: Pick<ClusterState, 'status' | 'headroom'>) {
+export function MaintenanceSection({ status, headroom, inspectedAgoMs }: ClusterState) {
   return (
     <section aria-labelledby="care">
       <h2 id="care">Certificates, backups and headroom</h2>
@@ -14,6 +14,7 @@ export function MaintenanceSection({ status, headroom }: Pick<ClusterState, 'sta
         <Rehearsal backups={status.backups} />
         {headroom && <NearestLimit {...headroom} />}
       </dl>
+      {inspectedAgoMs !== undefined && <p class="note read">Read {age(inspectedAgoMs)} ago.</p>}
     </section>
   );
 }
@@ -23,7 +24,7 @@ function NearestLimit({ nearest, unread }: Headroom) {
     <div>
       <dt>Headroom</dt>
       <dd class="value">
-        {nearest === undefined ? 'unknown' : `${Math.max(0, Math.round(100 * (1 - nearest.share)))} %`}
+        {nearest === undefined ? 'unknown' : `${Math.max(0, Math.round(100 * (1 - nearest.share)))} % free`}
       </dd>
       {nearest !== undefined && <dd class={nearest.isNear ? 'bad' : undefined}>Fullest is {nearest.text}.</dd>}
       {unread.length > 0 && <dd>Not measured: {unread.join(', ')}.</dd>}

@@ -18,12 +18,10 @@ export function Header({ live }: { readonly live: LiveState }) {
 }
 
 const WORDS = { connecting: 'Connecting', live: 'Live', lost: 'Reconnecting', ended: 'Session ended' } as const;
-/** Data of this age is still current. */
-const FRESH_MS = 10_000;
 
 function Line({ live: { link, heardAtMs } }: { readonly live: LiveState }) {
   const old = useNow() - heardAtMs;
-  const isOld = heardAtMs > 0 && (link !== 'live' || old > FRESH_MS);
+  const isOld = heardAtMs > 0 && link !== 'live';
   return (
     <p class={`line ${link}`}>
       <span role="status">{WORDS[link]}</span>

@@ -1,13 +1,28 @@
 import { useEffect, useState } from 'preact/hooks';
+import { describeLiveRun } from '../../../cluster/view/run.ts';
 import { age, count } from '../../../core/terminal/format.ts';
 import type { ClusterState } from '../../monitor/picture.ts';
-import { formatSentence, type HealthVerdict, type VoterSlot, verdictOf, voterSlots } from '../model/verdict.ts';
+import {
+  formatSentence,
+  type HealthVerdict,
+  lastVerdictOf,
+  type VoterSlot,
+  verdictOf,
+  voterSlots,
+} from '../model/verdict.ts';
 import { Command } from './command.tsx';
 import { useNow } from './hooks.ts';
 
+/** Why the picture is not current, and since when by the browser's clock. */
+export interface Outdated {
+  readonly why: string;
+  readonly sinceMs: number;
+}
+
 /** Whether the cluster survives the next failure, and what to do if not. */
-export function HealthBanner({ picture }: { readonly picture: ClusterState }) {
-  const verdict = verdictOf(picture);
+export function HealthBanner({ picture, outdated }: { readonly picture: ClusterState; readonly outdated?: Outdated }) {
+  const now = useNow();
+  const verdict = outdated ? lastVerdictOf(picture, now - outdated.sinceMs, outdated.why) : verdictOf(picture);
   const { headline, tone, detail, way } = verdict;
   useEffect(() => {
     document.title = `${headline}: ${picture.status.cluster}`;
@@ -18,9 +33,10 @@ export function HealthBanner({ picture }: { readonly picture: ClusterState }) {
       <div class="answer">
         <h1 id="verdict">{headline}</h1>
         <p class="detail">
-          {detail} <Since picture={picture} />
+          {detail} {!outdated && <Since picture={picture} />}
         </p>
-        <Workloads picture={picture} />
+        {!outdated && <Workloads picture={picture} />}
+        {!outdated && <RunInProgress run={picture.status.run} />}
         {way !== undefined && (
           <div class="way">
             <p class="happened">{formatSentence(way.title)}</p>
@@ -30,7 +46,7 @@ export function HealthBanner({ picture }: { readonly picture: ClusterState }) {
         )}
       </div>
       <Quorum quorum={picture.status.quorum} />
-      <Announcer verdict={verdict} />
+      <Announcer verdict={outdated ? { ...verdict, headline: 'Unknown' } : verdict} />
     </section>
   );
 }
@@ -41,6 +57,7 @@ function iconOf(tone: HealthVerdict['tone']): string {
     good: '<circle cx="8" cy="8" r="7" fill="#009e73"/>',
     warning: '<path d="M8 1l7 14H1z" fill="#e69f00"/>',
     bad: '<path d="M2 2l12 12m0-12L2 14" stroke="#d55e00" stroke-width="4"/>',
+    unknown: '<circle cx="8" cy="8" r="5.5" fill="none" stroke="#8b949e" stroke-width="3"/>',
   };
   return `data:image/svg+xml,${encodeURIComponent(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16">${drawn[tone]}</svg>`)}`;
 }
@@ -51,21 +68,36 @@ function Since({ picture: { survivesSinceMs } }: { readonly picture: ClusterStat
   return <span class="since">Unchanged for {age(now - survivesSinceMs)}.</span>;
 }
 
-/** An assessment of a large cluster is repeated rarely, so an old one shows its age. */
-const FRESH_MS = 120_000;
+function RunInProgress({ run }: Pick<ClusterState['status'], 'run'>) {
+  if (run?.state === 'unknown') return <p class="run">A run may be in progress: {run.why}.</p>;
+  if (run?.state !== 'running') return null;
+  const [headline, ...details] = describeLiveRun(run);
+  return (
+    <div class="run">
+      <b>{headline}</b>
+      {details.map((line) => (
+        <p key={line}>{formatSentence(line)}</p>
+      ))}
+    </div>
+  );
+}
 
 function Workloads({ picture: { assessment, takenAtMs } }: { readonly picture: ClusterState }) {
   if (assessment === undefined) return null;
   const { verdict, text, recordedAt } = assessment;
-  const ageMs = recordedAt === undefined ? 0 : takenAtMs - Date.parse(recordedAt);
   return (
     <p class={`workloads ${verdict}`}>
       <b>Workloads</b> <span>{formatSentence(text)}</span>
-      {ageMs > FRESH_MS && ` Assessed ${age(ageMs)} ago.`}
       {verdict === 'at-risk' && (
         <>
           {' '}
           For causes and fixes, run <code>quorate assess</code>.
+        </>
+      )}
+      {recordedAt !== undefined && (
+        <>
+          {' '}
+          <small>Assessed {age(takenAtMs - Date.parse(recordedAt))} ago.</small>
         </>
       )}
     </p>

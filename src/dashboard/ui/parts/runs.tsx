@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
 import type { RunOutcome, RunReport, RunSummary } from '../../../change/records/run-report.ts';
-import { formatDuration } from '../../../core/terminal/format.ts';
+import { age, count, formatDuration } from '../../../core/terminal/format.ts';
 import { useFetch } from './hooks.ts';
 
 /** More are shown on request. */
 const SHOWN = 8;
 
 /** What quorate has done to this cluster, the newest first. */
-export function Runs({ runs }: { readonly runs: readonly RunSummary[] }) {
+export function Runs({ runs, heardAtMs }: { readonly runs: readonly RunSummary[]; readonly heardAtMs: number }) {
   const [isAll, setAll] = useState(false);
   const sorted = [...runs].sort((a, b) => b.startedMs - a.startedMs);
   return (
@@ -16,7 +16,7 @@ export function Runs({ runs }: { readonly runs: readonly RunSummary[] }) {
       {runs.length === 0 && <p class="note">No command on this host has changed this cluster yet.</p>}
       <ul class="rows">
         {(isAll ? sorted : sorted.slice(0, SHOWN)).map((run) => (
-          <Run key={run.id} run={run} />
+          <Run key={run.id} run={run} nowMs={heardAtMs} />
         ))}
       </ul>
       {!isAll && sorted.length > SHOWN && (
@@ -28,19 +28,21 @@ export function Runs({ runs }: { readonly runs: readonly RunSummary[] }) {
   );
 }
 
-function Run({ run }: { readonly run: RunSummary }) {
+function Run({ run, nowMs }: { readonly run: RunSummary; readonly nowMs: number }) {
   const [isOpen, setOpen] = useState(false);
   const { id, verb, startedMs, durationMs, outcome, steps } = run;
+  const isRunning = outcome === 'running';
+  const took = `${steps === 0 ? '' : `${count(steps, 'step')}, `}${formatDuration(durationMs)}`;
   return (
     <li>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
         <summary>
           <b>{verb}</b>
           <OutcomeLabel outcome={outcome} />
-          <span class="fact">{`${steps === 0 ? '' : `${steps} ${steps === 1 ? 'step' : 'steps'}, `}${formatDuration(durationMs)}`}</span>
+          <span class="fact">{isRunning ? `for ${age(nowMs - startedMs)}` : took}</span>
           <Timestamp ms={startedMs} />
         </summary>
-        {isOpen && <Phases id={id} version={`${outcome} ${steps}`} />}
+        {isOpen && <Phases id={id} version={isRunning ? String(nowMs) : outcome} />}
       </details>
     </li>
   );

@@ -8,8 +8,8 @@ import { Workers } from './workers.tsx';
 /** The machines as a drawing and as a table. */
 export function Topology({ picture }: { readonly picture: ClusterState }) {
   const [ref, width] = useWidth();
-  const { status } = picture;
-  const workers = useMemo(() => workersOf(status), [status]);
+  const { status, unlisted } = picture;
+  const workers = useMemo(() => workersOf(status, unlisted), [status, unlisted]);
   return (
     <section aria-labelledby="topology">
       <h2 id="topology">Topology</h2>

@@ -100,7 +100,7 @@ function Tiles({ workers }: { readonly workers: readonly Worker[] }) {
 const Tile = memo(({ name, zone, state, word }: Worker) => (
   <li class={`tile ${state}`} title={`${name}: ${word}`}>
     <b dir="auto">{name}</b>
-    <span>{state !== 'ready' ? word : zone === '' ? '' : `zone ${zone}`}</span>
+    <span>{word !== 'Ready' ? word : zone === '' ? '' : `zone ${zone}`}</span>
   </li>
 ));
 

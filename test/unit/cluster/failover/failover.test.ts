@@ -107,7 +107,9 @@ describe('a blocked path', () => {
     expect(state.status.quorum.survives).toBe(1 - risks.length);
     expect(state.status.warnings.map(({ id }) => id)).toContain('failover');
     expect(state.situations.map(({ id }) => id)).toContain('node-cut-off');
-    expect(verdictOf(state).headline).toBe(risks.length > 0 ? 'Survives no failure' : 'Survives 1 more failure');
+    expect(verdictOf(state).headline).toBe(
+      risks.length > 0 ? 'Survives no failure' : 'Survives 1 more failure, but something has failed',
+    );
     expect(resultOf(failoverWorks, spec, await probed(spec, NONE)).state).toBe('ok');
   });
 

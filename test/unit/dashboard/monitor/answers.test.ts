@@ -59,7 +59,7 @@ describe('the sample of a machine', () => {
 
   it('comes line by line from the script, which sends a heartbeat first', () => {
     const argv = ['-c', SAMPLE_SCRIPT, 'quorate-look', '-', '-', '-'];
-    expect(execFileSync('sh', argv, { input: 'beat\nlook\n' }).toString()).toBe('beat\nend\nbeat\nend\n');
+    expect(execFileSync('sh', argv, { input: 'beat\nlook\n' }).toString()).toBe('beat\nend\nbeat\nsample\nend\n');
   });
 });
 

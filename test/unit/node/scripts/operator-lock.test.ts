@@ -4,7 +4,7 @@ import { readFileSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import script from '../../../../src/change/records/operator-lock.sh';
-import { LOCK_STALE_SECONDS, renderScript } from '../../../../src/node/scripts/script.ts';
+import { LOCK_STALE_SECONDS, libraryCall, renderScript } from '../../../../src/node/scripts/script.ts';
 import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const dir = useDirectory();
@@ -48,4 +48,17 @@ it('keeps the time of the last heartbeat', () => {
   const start = Date.now();
   expect(lock('beat', 'a')).toEqual(FREE);
   expect(statSync(join(dir, 'operator.lock')).mtimeMs).toBeGreaterThan(start - 1000);
+});
+
+it('takes a new description only from its holder, and prints it with its age', () => {
+  lock('describe', 'a', '{"serial":0}');
+  const script = libraryCall('lock-record', 'lock_record').replaceAll('/run/quorate', dir);
+  const record = () => spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout.trimEnd().split('\t');
+  expect(record()).toEqual(['']);
+  lock('take', 'a', '{"serial":1}');
+  lock('describe', 'a', '{"serial":2}');
+  age(3600);
+  lock('describe', 'b', '{"serial":3}');
+  const [kind, seconds, holder] = record();
+  expect([kind, Number(seconds) >= 3599, holder]).toEqual(['lock', true, '{"serial":2}']);
 });
