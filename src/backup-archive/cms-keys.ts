@@ -1,10 +1,10 @@
 // The keys of CMS archives: P-384 in PEM, as openssl reads and writes them.
 import { createCipheriv, createPrivateKey, createPublicKey, generateKeyPair, pbkdf2, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
+import type { AsnType } from 'asn1js';
 import { QuorateError } from '../core/errors.ts';
 import { decodeText } from '../core/files/user-text.ts';
 import type { CipherKeys } from './cipher.ts';
-import { integer, NULL, objectId, octets, sequence } from './der.ts';
 
 const PEM = { type: 'pkcs8', format: 'pem' } as const;
 const LOCKED = 'ENCRYPTED PRIVATE KEY';
@@ -14,10 +14,10 @@ const ITERATIONS = 600_000;
 const SALT_BYTES = 16;
 /** openssl truncates longer passphrases. */
 const MAX_PASSPHRASE_BYTES = 1023;
-const PBES2 = objectId('2a864886f70d01050d');
-const PBKDF2 = objectId('2a864886f70d01050c');
-const HMAC_SHA256 = objectId('2a864886f70d0209');
-const AES_256_CBC = objectId('60864801650304012a');
+const PBES2 = '1.2.840.113549.1.5.13';
+const PBKDF2 = '1.2.840.113549.1.5.12';
+const HMAC_SHA256 = '1.2.840.113549.2.9';
+const AES_256_CBC = '2.16.840.1.101.3.4.1.42';
 
 export const cmsKeys: CipherKeys = {
   keyFileSuffix: '.pem',
@@ -57,9 +57,16 @@ async function lock(identity: string, passphrase: string): Promise<string> {
   const [salt, iv] = [randomBytes(SALT_BYTES), randomBytes(16)];
   const cipher = createCipheriv('aes-256-cbc', await promisify(pbkdf2)(passphrase, salt, ITERATIONS, 32, 'sha256'), iv);
   const key = createPrivateKey(identity).export({ type: 'pkcs8', format: 'der' });
-  const derivation = sequence(PBKDF2, sequence(octets(salt), integer(ITERATIONS), sequence(HMAC_SHA256, NULL)));
-  const scheme = sequence(PBES2, sequence(derivation, sequence(AES_256_CBC, octets(iv))));
+  const { Integer, Null, ObjectIdentifier, OctetString, Sequence } = await import('asn1js');
+  const sequence = (...value: AsnType[]) => new Sequence({ value });
+  const octets = (valueHex: Buffer) => new OctetString({ valueHex });
+  const algorithm = (value: string, parameters: AsnType) => sequence(new ObjectIdentifier({ value }), parameters);
+  const hmac = algorithm(HMAC_SHA256, new Null());
+  const derivation = algorithm(PBKDF2, sequence(octets(salt), new Integer({ value: ITERATIONS }), hmac));
+  const scheme = algorithm(PBES2, sequence(derivation, algorithm(AES_256_CBC, octets(iv))));
   const locked = sequence(scheme, octets(Buffer.concat([cipher.update(key), cipher.final()])));
-  const lines = locked.toString('base64').replace(/.{1,64}/g, '$&\n');
+  const lines = Buffer.from(locked.toBER())
+    .toString('base64')
+    .replace(/.{1,64}/g, '$&\n');
   return `-----BEGIN ${LOCKED}-----\n${lines}-----END ${LOCKED}-----\n`;
 }

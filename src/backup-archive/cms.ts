@@ -2,6 +2,7 @@
 import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import type { AsnType } from 'asn1js';
 import type { Context } from '../core/context.ts';
 import { hasCode, QuorateError } from '../core/errors.ts';
 import {
@@ -13,15 +14,14 @@ import {
   runDecryptor,
 } from './cipher.ts';
 import { cmsKeys } from './cms-keys.ts';
-import { decodeValues } from './der.ts';
 import { decryptCommand, opensslProblem } from './openssl.ts';
 import { readTar } from './read-tar.ts';
 
 /** A part is held in memory. Machines write much smaller ones. */
 const MAX_PART_BYTES = 64 * 1024 * 1024;
 const TAR_BLOCK_BYTES = 512;
-const AUTH_ENVELOPED_DATA = '2a864886f70d0109100117';
-const AES_256_GCM = '60864801650304012e';
+const AUTH_ENVELOPED_DATA = '1.2.840.113549.1.9.16.1.23';
+const AES_256_GCM = '2.16.840.1.101.3.4.1.46';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
@@ -56,7 +56,7 @@ async function decrypt(ctx: Context, decryption: Decryption): Promise<void> {
 
 /** Decrypts one part; undefined if no identity matches. */
 async function openPart(ctx: Context, decryption: Decryption, name: string, part: Buffer): Promise<Buffer | undefined> {
-  const expectedBytes = authenticatedBytes(part);
+  const expectedBytes = await authenticatedBytes(part);
   if (expectedBytes === undefined)
     throw damagedArchiveError(decryption, `${name} is not a CMS message with AES-256-GCM`);
   const [key, output] = [join(decryption.directory, 'identity'), join(decryption.directory, 'part')];
@@ -91,12 +91,23 @@ async function requireOpenssl(ctx: Context, { directory }: Decryption): Promise<
 }
 
 /** The content's size, if a full-length GCM tag covers it. openssl also decrypts with a short or missing tag. */
-function authenticatedBytes(part: Buffer): number | undefined {
-  const [type, body] = decodeValues(decodeValues(part, 1)[0], 2);
-  const [_version, _recipients, encrypted, tag] = decodeValues(decodeValues(body, 1)[0], 4);
-  const [_contentType, algorithm, content] = decodeValues(encrypted, 3);
-  const [cipher, parameters] = decodeValues(algorithm, 2);
-  const [nonce] = decodeValues(parameters, 2);
-  const isGcm = type?.toString('hex') === AUTH_ENVELOPED_DATA && cipher?.toString('hex') === AES_256_GCM;
-  return isGcm && nonce?.length === NONCE_BYTES && tag?.length === TAG_BYTES ? content?.length : undefined;
+async function authenticatedBytes(part: Buffer): Promise<number | undefined> {
+  const { Constructed, fromBER, ObjectIdentifier } = await import('asn1js');
+  const { offset, result } = fromBER(part, {
+    maxContentLength: MAX_PART_BYTES,
+    parseEmbedded: false,
+    copyInput: false,
+  });
+  const fields = (value: AsnType | undefined, count: number): readonly AsnType[] =>
+    value instanceof Constructed && value.valueBlock.value.length === count ? value.valueBlock.value : [];
+  const is = (value: AsnType | undefined, id: string) => value instanceof ObjectIdentifier && value.getValue() === id;
+  // BER can also split a value into pieces, whose headers would count as content.
+  const sizeOf = (value?: AsnType) => (value?.idBlock.isConstructed ? undefined : value?.lenBlock.length);
+  const [type, body] = offset === part.length ? fields(result, 2) : [];
+  const [_version, _recipients, encrypted, tag] = fields(fields(body, 1)[0], 4);
+  const [_contentType, algorithm, content] = fields(encrypted, 3);
+  const [cipher, parameters] = fields(algorithm, 2);
+  const [nonce] = fields(parameters, 2);
+  const isGcm = is(type, AUTH_ENVELOPED_DATA) && is(cipher, AES_256_GCM);
+  return isGcm && sizeOf(nonce) === NONCE_BYTES && sizeOf(tag) === TAG_BYTES ? sizeOf(content) : undefined;
 }

@@ -1,40 +1,40 @@
 // The wire format of Protocol Buffers, for the few fields that quorate needs of etcd's values and of CRI.
+import protobuf from 'protobufjs/minimal.js';
 
-const [VARINT, FIXED_64, BYTES] = [0, 1, 2];
+const [VARINT, BYTES] = [0, 2];
 
 interface Field {
   readonly number: number;
-  readonly value: number | Buffer;
+  readonly type: number;
   /** With its tag. */
   readonly encoded: Buffer;
 }
 
+/** Throws for bytes that are not a message. */
 function fieldsOf(message: Buffer): readonly Field[] {
   const fields: Field[] = [];
-  let at = 0;
-  const varint = (): number => {
-    const byte = message[at++] ?? 0;
-    return byte < 128 ? byte : byte - 128 + 128 * varint();
-  };
-  const take = (length: number): Buffer => {
-    at += length;
-    return message.subarray(at - length, at);
-  };
-  while (at < message.length) {
-    const [start, tag] = [at, varint()];
-    const type = tag % 8;
-    const value = type === VARINT ? varint() : take(type === BYTES ? varint() : type === FIXED_64 ? 8 : 4);
-    fields.push({ number: Math.floor(tag / 8), value, encoded: message.subarray(start, at) });
+  for (const reader = protobuf.Reader.create(message); reader.pos < reader.len; ) {
+    const [start, tag] = [reader.pos, reader.uint32()];
+    reader.skipType(tag & 7);
+    fields.push({ number: tag >>> 3, type: tag & 7, encoded: message.subarray(start, reader.pos) });
   }
   return fields;
+}
+
+/** A reader at each value of a field. None for other bytes: etcd also stores JSON, and encrypted values. */
+function valuesOf(message: Buffer, field: number, wireType: number): readonly protobuf.Reader[] {
+  try {
+    const fields = fieldsOf(message).filter(({ number, type }) => number === field && type === wireType);
+    return fields.map(({ encoded }) => protobuf.Reader.create(encoded).skip());
+  } catch {
+    return [];
+  }
 }
 
 /** The strings or messages at a path of field numbers. */
 export function protobufFields(message: Buffer, ...[first, ...rest]: readonly number[]): readonly Buffer[] {
   if (first === undefined) return [message];
-  return fieldsOf(message).flatMap(({ number, value }) =>
-    number === first && typeof value !== 'number' ? protobufFields(value, ...rest) : [],
-  );
+  return valuesOf(message, first, BYTES).flatMap((value) => protobufFields(value.bytes() as Buffer, ...rest));
 }
 
 export function protobufText(message: Buffer, ...path: readonly number[]): string {
@@ -43,7 +43,7 @@ export function protobufText(message: Buffer, ...path: readonly number[]): strin
 
 /** 0 if it is absent. */
 export function protobufNumber(message: Buffer, field: number): number {
-  return Number(fieldsOf(message).findLast(({ number }) => number === field)?.value ?? 0);
+  return Number(valuesOf(message, field, VARINT).at(-1)?.uint64() ?? 0);
 }
 
 export function protobufMap(message: Buffer, ...path: readonly number[]): Readonly<Record<string, string>> {
@@ -53,13 +53,9 @@ export function protobufMap(message: Buffer, ...path: readonly number[]): Readon
 
 /** A message is a concatenation of fields. A number must not be negative. */
 export function protobufField(number: number, value: number | string | Buffer): Buffer {
-  if (typeof value === 'number') return Buffer.from([...varintOf(number * 8 + VARINT), ...varintOf(value)]);
-  const bytes = Buffer.from(value);
-  return Buffer.concat([Buffer.from([...varintOf(number * 8 + BYTES), ...varintOf(bytes.length)]), bytes]);
-}
-
-function varintOf(value: number): readonly number[] {
-  return value < 128 ? [value] : [128 + (value % 128), ...varintOf(Math.floor(value / 128))];
+  const isNumber = typeof value === 'number';
+  const writer = protobuf.Writer.create().uint32(number * 8 + (isNumber ? VARINT : BYTES));
+  return Buffer.from((isNumber ? writer.uint64(value) : writer.bytes(Buffer.from(value))).finish());
 }
 
 /** The message with another value in one field. Unknown fields stay. */

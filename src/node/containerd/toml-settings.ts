@@ -1,38 +1,29 @@
 // Reads the TOML of containerd's configuration, also after another program has saved it.
+import { isDeepStrictEqual } from 'node:util';
+import { parse } from 'smol-toml';
+import { isMap, ownValue } from '../../spec/yaml/values.ts';
 
-const TOKEN = /#.*|'[^']*'|"(?:[^"\\]|\\.)*"|[\w+-]+|\S/g;
-const HEADER = /^\[ ([\w-]+|"[^"]*")( \. ([\w-]+|"[^"]*"))* \]$/;
-
-/** Ignores comments, order, indentation, quoting and empty tables. Syntax that quorate does not write differs. */
+/** Ignores comments, order, quoting and empty tables. Invalid TOML differs. */
 export function haveSameSettings(written: string, current: string): boolean {
-  return settingsOf(written).join('\n') === settingsOf(current).join('\n');
+  const [ours, theirs] = [parseToml(written), parseToml(current)];
+  return theirs !== undefined && isDeepStrictEqual(new Map(settingsOf(ours)), new Map(settingsOf(theirs)));
 }
 
 /** The string at a path of keys, in the output of `containerd config dump`. */
 export function stringSetting(text: string, ...path: readonly string[]): string | undefined {
-  const keys = path.map((key) => (/^[\w-]+$/.test(key) ? key : JSON.stringify(key)));
-  const start = `[ ${keys.slice(0, -1).join(' . ')} ] ${keys.at(-1)} = "`;
-  return settingsOf(text)
-    .find((setting) => setting.startsWith(start))
-    ?.slice(start.length, -1);
+  const value = ownValue(parseToml(text), path);
+  return typeof value === 'string' ? value : undefined;
 }
 
-function settingsOf(text: string): readonly string[] {
-  const settings: string[] = [];
-  const tables = new Set<string>();
-  let table = '';
-  for (const line of text.split('\n')) {
-    const tokens = [...(line.match(TOKEN) ?? [])].filter((token) => !token.startsWith('#')).map(doubleQuoted);
-    const statement = tokens.join(' ');
-    // A table that is declared twice is an error, so its second header counts as a difference.
-    if (HEADER.test(statement) && !tables.has(statement)) {
-      table = statement;
-      tables.add(table);
-    } else if (statement !== '') settings.push(`${table} ${statement}`);
+function parseToml(text: string): unknown {
+  try {
+    return parse(text, { integersAsBigInt: true });
+  } catch {
+    return undefined;
   }
-  return settings.sort();
 }
 
-function doubleQuoted(token: string): string {
-  return /^'.*'$/.test(token) ? JSON.stringify(token.slice(1, -1)) : token;
+function settingsOf(value: unknown, path = ''): (readonly [path: string, value: unknown])[] {
+  if (!isMap(value)) return [[path, value]];
+  return Object.entries(value).flatMap(([key, child]) => settingsOf(child, path + JSON.stringify(key)));
 }

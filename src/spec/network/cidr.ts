@@ -1,4 +1,5 @@
 // IPv4 arithmetic. Addresses are unsigned 32-bit numbers.
+import ipaddr from 'ipaddr.js';
 
 export interface Cidr {
   /** As written before the slash. Differs from `first` if host bits are set. */
@@ -27,21 +28,22 @@ export function splitFamilies(text: string): { readonly v4?: string; readonly v6
 }
 
 export function parseIPv4(text: string): number | undefined {
-  if (!IPV4_PATTERN.test(text)) return undefined;
-  return text.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0);
+  // The library also reads octal and short forms, which Kubernetes refuses.
+  return IPV4_PATTERN.test(text) ? numberOf(ipaddr.IPv4.parse(text)) : undefined;
 }
+
+const numberOf = ({ octets }: ipaddr.IPv4): number => Buffer.from(octets).readUInt32BE();
 
 export function formatIPv4(address: number): string {
   if (!Number.isInteger(address) || address < 0 || address > 0xffffffff)
     throw new RangeError(`no IPv4 address: ${address}`);
-  return [24, 16, 8, 0].map((shift) => (address >>> shift) & 0xff).join('.');
+  return ipaddr.IPv4.parse(String(address)).toString();
 }
 
 export function parseCidr(text: string): Cidr | undefined {
   if (!CIDR_PATTERN.test(text)) return undefined;
-  const [ip = '', prefix = ''] = text.split('/');
-  const address = parseIPv4(ip);
-  return address === undefined ? undefined : cidrOf(address, Number(prefix));
+  const [address, prefixLength] = ipaddr.IPv4.parseCIDR(text);
+  return cidrOf(numberOf(address), prefixLength);
 }
 
 /** The network of an address. */

@@ -1,5 +1,6 @@
 // IPv6 beside IPv4, for pods and Services. etcd, SSH and the endpoint use only IPv4.
-import { BlockList, isIPv6 } from 'node:net';
+import { isIPv6 } from 'node:net';
+import ipaddr from 'ipaddr.js';
 import type { ClusterSpec, MachineSpec, Networking } from '../types.ts';
 
 export function isDualStack({ networking }: Pick<ClusterSpec, 'networking'>): boolean {
@@ -28,8 +29,7 @@ export function canonicalIPv6(text: string): string | undefined {
 
 /** The eight groups of a canonical address. */
 export function groupsOf(address: string): readonly string[] {
-  const [head = [], tail = []] = address.split('::').map((half) => half.split(':').filter(Boolean));
-  return [...head, ...Array<string>(8 - head.length - tail.length).fill('0'), ...tail];
+  return ipaddr.IPv6.parse(address).toNormalizedString().split(':');
 }
 
 export interface Cidr6 {
@@ -43,17 +43,12 @@ export function parseCidr6(text = ''): Cidr6 | undefined {
   const [written = '', length] = text.split('/');
   const [address, prefixLength] = [canonicalIPv6(written), Number(length)];
   if (address === undefined || !(prefixLength <= 128)) return undefined;
-  const masked = groupsOf(address).map((group, index) => {
-    const hostBits = Math.min(16, Math.max(0, 16 * (index + 1) - prefixLength));
-    return ((Number.parseInt(group, 16) >> hostBits) << hostBits).toString(16);
-  });
-  return { address, prefixLength, network: `${canonicalIPv6(masked.join(':'))}/${prefixLength}` };
+  const network = ipaddr.IPv6.networkAddressFromCIDR(`${address}/${prefixLength}`);
+  return { address, prefixLength, network: `${network.toRFC5952String()}/${prefixLength}` };
 }
 
 export function cidr6Contains({ address, prefixLength }: Cidr6, other: string): boolean {
-  const list = new BlockList();
-  list.addSubnet(address, prefixLength, 'ipv6');
-  return list.check(other, 'ipv6');
+  return isIPv6(other) && ipaddr.IPv6.parse(other).match(ipaddr.IPv6.parse(address), prefixLength);
 }
 
 /** A local machine's unique local address shows its IPv4 address: fd00:10:87::11 for 10.87.0.11. It is in a /64. */

@@ -1,3 +1,5 @@
+import compare from 'semver/functions/compare.js';
+import parse from 'semver/functions/parse.js';
 import { count } from '../../core/terminal/format.ts';
 
 /** cluster.yaml may have v1.36.3 or 1.36.3. */
@@ -21,14 +23,11 @@ export interface VersionVerdict {
 /** Minor versions between a kubelet and a newer API server, since Kubernetes 1.28. */
 export const KUBELET_SKEW = 3;
 
-const PATTERN = /^v?(\d+)\.(\d+)\.(\d+)(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?$/;
-
 export function parseVersion(text: string): Version | undefined {
-  const match = PATTERN.exec(text);
-  if (match === null) return undefined;
-  const [, major, minor, patch, prerelease] = match;
-  const version = { major: Number(major), minor: Number(minor), patch: Number(patch) };
-  return prerelease === undefined ? version : { ...version, prerelease };
+  const parsed = parse(text);
+  if (parsed === null) return undefined;
+  const { major, minor, patch, prerelease } = parsed;
+  return { major, minor, patch, ...(prerelease.length > 0 && { prerelease: prerelease.join('.') }) };
 }
 
 export function formatVersion({ major, minor, patch, prerelease }: Version): string {
@@ -37,7 +36,7 @@ export function formatVersion({ major, minor, patch, prerelease }: Version): str
 
 /** Negative if a is older (semver 2.0, section 11). */
 export function compareVersions(a: Version, b: Version): number {
-  return a.major - b.major || a.minor - b.minor || a.patch - b.patch || comparePrerelease(a.prerelease, b.prerelease);
+  return compare(formatVersion(a), formatVersion(b));
 }
 
 /** Omits strings that are not versions. */
@@ -55,27 +54,6 @@ export function isOlder(a: string, b: string): boolean {
 /** False if either string is not a version. */
 export function isOlderMinor(a: string, b: string): boolean {
   return isOlder(a, b) && parseVersion(a)?.minor !== parseVersion(b)?.minor;
-}
-
-function comparePrerelease(a: string | undefined, b: string | undefined): number {
-  if (a === b) return 0;
-  // A release is newer than its candidates.
-  if (a === undefined) return 1;
-  if (b === undefined) return -1;
-  const left = a.split('.');
-  const right = b.split('.');
-  for (let index = 0; index < Math.min(left.length, right.length); index++) {
-    const difference = compareIdentifier(left[index] ?? '', right[index] ?? '');
-    if (difference !== 0) return difference;
-  }
-  return left.length - right.length;
-}
-
-function compareIdentifier(a: string, b: string): number {
-  const isNumber = (text: string) => /^\d+$/.test(text);
-  if (isNumber(a) && isNumber(b)) return Number(a) - Number(b);
-  if (isNumber(a) !== isNumber(b)) return isNumber(a) ? -1 : 1;
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /** kubernetes.io/releases/version-skew-policy */
