@@ -1,8 +1,9 @@
+import { FILE_LIMITS, MAX_ALIASES, MAX_DEPTH } from '../../src/core/files/limits.ts';
 import { type FieldReference, specReference } from './fields.ts';
 import { code, page, table } from './markdown.ts';
 import { ownedTable } from './owned.ts';
 
-const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
+const TEXT = `The file is YAML 1.2.
 
 - Quote strings that look like numbers: \`rack: "007"\`, \`kubernetes: "1.30"\`. \`on\`, \`yes\` and \`no\` are strings.
 - Helm and Kubernetes read \`no\` as false and \`0644\` as octal. In chart values and component settings, each such
@@ -10,6 +11,7 @@ const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
 - Variables such as \`\${NAME}\` are not substituted, and are errors. If you mean that text, write \`!!str "\${NAME}"\`, or
   \`!!str |\` before a block. Scripts in \`hostFiles\` and \`powerOffCommand\` need no such mark.
 - To Kubernetes, \`512m\` is half a byte, so it is an error for memory and disk space. Write \`512Mi\`.
+- A line break or control character is an error, except in scripts, expressions, chart values and configuration files.
 - Restores, recoveries, backups and diagnoses load a file with these errors, and warn.
 - In braces, a comma ends a value. Quote such values: \`{ ports: "80,443" }\`.
 - After a syntax error, the rest of the file is not checked. Correct it, and run \`validate\` again.
@@ -18,6 +20,19 @@ const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
 - Machines can share fields through YAML anchors. quorate ignores top-level fields that begin with \`x-\`, so you can define them there:
   \`x-large: &large { role: worker, local: { memory: 8GiB } }\`, then \`{ name: worker1, <<: *large }\`.
 - Every machine and the endpoint have an IPv4 address. [Dual stack](../guides/dual-stack.md) adds IPv6.`;
+
+const LIMITS = [
+  'Text files must be UTF-8, with any line ends. quorate refuses a file beyond these limits:',
+  table(
+    ['file', 'size', 'keys and values in YAML'],
+    Object.values(FILE_LIMITS).map((limit) => [
+      limit.what,
+      `${limit.mib} MiB`,
+      'values' in limit ? limit.values.toLocaleString('en') : '',
+    ]),
+  ),
+  `Maps and lists may be nested ${MAX_DEPTH} levels deep. A YAML document may have ${MAX_ALIASES.toLocaleString('en')} aliases; each counts with all values that it repeats. 500 machines need about 10,000 values. Backups, the artifacts of a bundle and JSON dumps are streamed, and may have any size.`,
+];
 
 /** The fields below an object or a list, without the parent's path. */
 function below(fields: readonly FieldReference[], { path }: FieldReference): readonly FieldReference[] {
@@ -72,6 +87,7 @@ export function renderClusterYamlPage(): string {
         ownedTable(),
       ],
       ...['## YAML', TEXT],
+      ...['## Limits of files', ...LIMITS],
     ],
   );
 }

@@ -1,7 +1,9 @@
 // The lock file: digests of upstream's files and images, which `make lock` has verified. Entries are optional.
-import { readFileSync } from 'node:fs';
+
 import * as z from 'zod';
 import { messageOf, QuorateError } from '../core/errors.ts';
+import { requireShallowJson } from '../core/files/limits.ts';
+import { decodeText, readUserFileSync } from '../core/files/user-file.ts';
 import builtIn from './lock.json' with { type: 'json' };
 
 const digest = z.string().regex(/^sha256:[0-9a-f]{64}$/);
@@ -25,7 +27,7 @@ export function currentLock(): Lock {
 /** An empty file has no entries. Throws USAGE. */
 export function readLock(path: string): Lock {
   try {
-    const text = readFileSync(path, 'utf8');
+    const text = requireShallowJson(decodeText(readUserFileSync(path), path));
     return text.trim() === '' ? { files: {}, images: {} } : schema.parse(JSON.parse(text));
   } catch (cause) {
     const reason = cause instanceof z.ZodError ? z.prettifyError(cause) : messageOf(cause);

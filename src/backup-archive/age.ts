@@ -2,7 +2,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
-import { decodeText } from '../core/files/user-text.ts';
+import { decodeText } from '../core/files/user-file.ts';
 import { type Cipher, type Decryption, damagedArchiveError, lockedArchiveError, runDecryptor } from './cipher.ts';
 
 /** The first line of every binary age file (C2SP age.md). */
@@ -29,7 +29,9 @@ async function lock(identity: string, passphrase: string): Promise<string> {
 }
 
 function isLocked(content: Uint8Array): boolean {
-  return decodeText(content).text.trimStart().startsWith('-----BEGIN AGE ENCRYPTED FILE-----') || isBinary(content);
+  return (
+    Buffer.from(content).toString().trimStart().startsWith('-----BEGIN AGE ENCRYPTED FILE-----') || isBinary(content)
+  );
 }
 
 function isBinary(content: Uint8Array): boolean {
@@ -40,7 +42,7 @@ async function unlock(content: Uint8Array, passphrase: string): Promise<string> 
   const { armor, Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
   decrypter.addPassphrase(passphrase);
-  return decrypter.decrypt(isBinary(content) ? content : armor.decode(decodeText(content).text.trim()), 'text');
+  return decrypter.decrypt(isBinary(content) ? content : armor.decode(decodeText(content).trim()), 'text');
 }
 
 /** age authenticates every 64 KiB and the end. */

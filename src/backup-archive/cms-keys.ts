@@ -3,7 +3,7 @@ import { createCipheriv, createPrivateKey, createPublicKey, generateKeyPair, pbk
 import { promisify } from 'node:util';
 import type { AsnType } from 'asn1js';
 import { QuorateError } from '../core/errors.ts';
-import { decodeText } from '../core/files/user-text.ts';
+import { decodeText } from '../core/files/user-file.ts';
 import type { CipherKeys } from './cipher.ts';
 
 const PEM = { type: 'pkcs8', format: 'pem' } as const;
@@ -25,9 +25,8 @@ export const cmsKeys: CipherKeys = {
   identitiesIn: (text) => text.match(/-----BEGIN (EC |)PRIVATE KEY-----[^-]+-----END \1PRIVATE KEY-----/g) ?? [],
   recipientOf,
   lock,
-  isLocked: (content) => decodeText(content).text.includes(`-----BEGIN ${LOCKED}-----`),
-  unlock: async (content, passphrase) =>
-    `${createPrivateKey({ key: decodeText(content).text, passphrase }).export(PEM)}`,
+  isLocked: (content) => Buffer.from(content).includes(`-----BEGIN ${LOCKED}-----`),
+  unlock: async (content, passphrase) => `${createPrivateKey({ key: decodeText(content), passphrase }).export(PEM)}`,
 };
 
 async function newIdentity(): Promise<string> {

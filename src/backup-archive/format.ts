@@ -101,7 +101,8 @@ export function parseMeta(text: string): ArchiveMeta {
 function parse<T>(schema: z.ZodType<T>, text: string, what: string): T {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    // An editor may have saved a label again, with a byte order mark.
+    value = JSON.parse(text.replace(/^\uFEFF/, ''));
   } catch {
     throw new QuorateError('ARCHIVE_DAMAGED', `${what} is not JSON`);
   }

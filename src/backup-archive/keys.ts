@@ -3,8 +3,9 @@ import { dirname, join, resolve } from 'node:path';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { createFile, writeAtomic } from '../core/files/atomic-file.ts';
+import { RefusedFile } from '../core/files/limits.ts';
 import { stateDir } from '../core/files/paths.ts';
-import { decodeText } from '../core/files/user-text.ts';
+import { readUserText } from '../core/files/user-file.ts';
 import type { CipherName } from '../spec/settings/backup-ciphers.ts';
 import { ALL_CIPHERS, CIPHERS, cipherOfIdentity } from './ciphers.ts';
 
@@ -23,11 +24,12 @@ export async function findIdentities(cluster: string, cipher: CipherName, ctx?: 
 }
 
 async function keyFileText(cluster: string, cipher: CipherName): Promise<string> {
-  const bytes = await readFile(identityPath(cluster, cipher)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return Buffer.alloc(0);
-    throw error;
+  const path = identityPath(cluster, cipher);
+  return readUserText(path).catch((cause: NodeJS.ErrnoException) => {
+    if (cause.code === 'ENOENT') return '';
+    if (!(cause instanceof RefusedFile)) throw cause;
+    throw new QuorateError('SEALING_KEY_UNUSABLE', `cannot read ${path}: ${cause.message}`, { cause });
   });
-  return decodeText(bytes).text;
 }
 
 /** A key that quorate has created. A key file can also have the user's own keys, which never leave this host. */

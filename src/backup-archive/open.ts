@@ -1,4 +1,5 @@
 // Decrypts an archive and verifies all of it. An archive that fails a check leaves nothing on disk.
+
 import { createHash } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
 import { readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
@@ -8,7 +9,9 @@ import { pipeline } from 'node:stream/promises';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { sha256File } from '../core/files/file.ts';
+import { RefusedFile, requireShallowJson } from '../core/files/limits.ts';
 import { createScratchDir } from '../core/files/scratch.ts';
+import { readUserText } from '../core/files/user-file.ts';
 import { runCommand } from '../core/processes/command.ts';
 import { lastLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
@@ -137,10 +140,12 @@ export async function readArchiveLabel(path: string): Promise<ArchiveLabel | und
   const stem = withoutSuffix(path);
   if (stem === undefined) return undefined;
   const where = stem + LABEL_SUFFIX;
-  const text = await readFile(where, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw error;
-  });
+  const text = await readUserText(where)
+    .then(requireShallowJson)
+    .catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return undefined;
+      throw error instanceof RefusedFile ? damaged(`cannot read the label ${where}: ${error.message}`) : error;
+    });
   return text === undefined ? undefined : parseLabel(text, where);
 }
 

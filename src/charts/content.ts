@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import { type AddonRecord, describeObject, packObjects } from '../cluster/addons/charts/record.ts';
 import { type EntryFile, readEntryFiles } from '../cluster/named-files/files.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { decodeText } from '../core/files/user-text.ts';
+import { decodeText } from '../core/files/user-file.ts';
 import { writeYaml } from '../core/formats/yaml.ts';
 import { fromBase64 } from '../core/text.ts';
 import type { KubeObject } from '../node/object.ts';
@@ -37,7 +37,7 @@ export async function readContent(spec: ClusterSpec, entry: AddonEntry): Promise
     if (entry.manifests !== undefined) checkObjects(objects, namespaceOf(entry));
     return {
       digest: files.digest,
-      valueTexts: [...files.values.map(({ content }) => decodeText(content).text), writeYaml(entry.values ?? {})],
+      valueTexts: [...files.values.map(({ content }) => decodeText(content)), writeYaml(entry.values ?? {})],
       values: layers.reduce(merge, {}),
       objects,
       mask: maskOf(textsIn(layers), objects),
@@ -83,7 +83,7 @@ export function addonFailure({ name }: Pick<AddonRecord, 'name'>, text: string, 
 
 function parsed<T>({ path, content }: EntryFile, parse: (text: string) => readonly T[]): readonly T[] {
   try {
-    return parse(decodeText(content).text);
+    return parse(decodeText(content, path));
   } catch (error) {
     throw new Error(`${path}: ${messageOf(error)}`);
   }

@@ -1,7 +1,10 @@
 // Kubernetes objects in YAML: the user's manifests, and what Helm has rendered.
-import { LineCounter, parseAllDocuments, type ScalarTag } from 'yaml';
+
+import type { ScalarTag } from 'yaml';
 import type { ObjectRef } from '../cluster/addons/charts/record.ts';
+import { FILE_LIMITS } from '../core/files/limits.ts';
 import { readAsKubernetes } from '../core/formats/kubernetes-yaml.ts';
+import { ALL_ALIASES, readYaml } from '../core/formats/read-yaml.ts';
 import type { KubeObject } from '../node/object.ts';
 
 /** Decides the type of every value without quotes or a tag. `<<` is left to the tag for merges. */
@@ -9,15 +12,14 @@ const PLAIN: ScalarTag = { tag: '!plain', default: true, test: /^(?!<<$)/, resol
 
 /** The documents that are not empty. Throws an Error with the line, and never with its text. */
 export function parseDocuments(text: string): readonly unknown[] {
-  const lineCounter = new LineCounter();
-  const options = { merge: true, uniqueKeys: false, prettyErrors: false, logLevel: 'silent', lineCounter } as const;
-  return parseAllDocuments(text, { ...options, customTags: (tags) => [PLAIN, ...tags] }).flatMap((document) => {
+  const { documents, lines } = readYaml(text, FILE_LIMITS.addon, { customTags: (tags) => [PLAIN, ...tags] });
+  return documents.flatMap((document) => {
     const [error] = document.errors;
-    const lineOf = (offset: number) => `line ${lineCounter.linePos(offset).line}`;
+    const lineOf = (offset: number) => `line ${lines.linePos(offset).line}`;
     if (error)
       throw new Error(`${lineOf(error.pos[0])} is not valid YAML (${error.code.toLowerCase().replaceAll('_', ' ')})`);
     try {
-      const value: unknown = document.toJS({ maxAliasCount: 10_000 });
+      const value: unknown = document.toJS(ALL_ALIASES);
       return value === null ? [] : [value];
     } catch {
       throw new Error(`the document at ${lineOf(document.range[0])} has an alias that cannot be resolved`);

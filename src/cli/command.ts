@@ -1,6 +1,7 @@
 // The structure of a command, and how it runs. commands/index.ts explains how to write one.
 
 import { type Argument, Command, type Option } from 'commander';
+import type { ErrorCode } from '../core/error-codes.ts';
 import { hasCode, toQuorateError } from '../core/errors.ts';
 import { workDir } from '../core/files/paths.ts';
 import { removeStaleScratchDirs } from '../core/files/scratch.ts';
@@ -203,9 +204,15 @@ async function runModule(
   }
 }
 
+/** How callers report a request or a read that was cancelled. */
+const CANCELLED: readonly ErrorCode[] = [
+  ...(['MACHINE_UNREACHABLE', 'API_UNREACHABLE', 'ETCD_UNAVAILABLE', 'USAGE', 'SPEC_NOT_FOUND'] as const),
+  ...(['CREDENTIALS_UNREADABLE', 'KUBECONFIG_INVALID', 'RECORDING_UNREADABLE', 'TERRAFORM_UNREADABLE'] as const),
+];
+
 /** The reason why the command was aborted, rather than the errors of its cancelled requests. */
 function causeOf(error: unknown, signal: AbortSignal): unknown {
-  return hasCode(error, 'MACHINE_UNREACHABLE', 'API_UNREACHABLE', 'ETCD_UNAVAILABLE') ? abortError(signal) : error;
+  return hasCode(error, ...CANCELLED) ? abortError(signal) : error;
 }
 
 function writeResult(

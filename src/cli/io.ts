@@ -1,3 +1,4 @@
+import { outputFilter } from '../core/terminal/escape.ts';
 export interface OutStream {
   write(text: string): unknown;
   readonly isTTY?: boolean;
@@ -25,7 +26,7 @@ export function processIo(): Io {
       throw error;
     });
   }
-  const { stdout, stderr, env } = process;
+  const [stdout, stderr] = [filtered(process.stdout), filtered(process.stderr)];
   return {
     // Few commands read it, and opening it takes milliseconds.
     get stdin() {
@@ -33,7 +34,22 @@ export function processIo(): Io {
     },
     stdout,
     stderr,
-    env,
+    env: process.env,
     startedMs: Date.now() - process.uptime() * 1000,
+  };
+}
+
+/** Names, values and messages from files and clusters stay text, whichever command prints them. */
+function filtered(stream: NodeJS.WriteStream): OutStream {
+  const filter = outputFilter();
+  return {
+    write: (text) => stream.write(filter(text)),
+    isTTY: stream.isTTY,
+    get columns() {
+      return stream.columns;
+    },
+    get rows() {
+      return stream.rows;
+    },
   };
 }

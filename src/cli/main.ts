@@ -9,6 +9,11 @@ setMaxListeners(0);
 const argv = process.argv.slice(2);
 if (argv[0] === PROBES_ARGUMENT) void import('./probe-main.ts');
 else {
-  // Open connections would keep the process alive. The empty write returns when all output has been written.
-  void run(argv, processIo()).then((exitCode) => process.stdout.write('', () => process.exit(exitCode)));
+  // Open connections would keep the process alive. An empty write returns when all earlier output has been written.
+  const flush = (stream: NodeJS.WriteStream) => new Promise((done) => stream.write('', done));
+  void run(argv, processIo()).then(async (exitCode) => {
+    process.exitCode = exitCode;
+    await Promise.all([process.stdout, process.stderr].map(flush));
+    process.exit(exitCode);
+  });
 }

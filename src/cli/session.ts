@@ -1,8 +1,10 @@
 // What a command works with: events, the terminal, questions, and the cluster that it is about.
+
 import { createJournal } from '../change/records/journal.ts';
 import type { Context } from '../core/context.ts';
 import { DeadlineError } from '../core/errors.ts';
 import { EventBus } from '../core/events.ts';
+import { abortReadsWith } from '../core/files/user-file.ts';
 import { proxyPasswords } from '../core/network/proxy.ts';
 import { Redactor } from '../core/secrets/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
@@ -13,7 +15,7 @@ import { type ConfirmationPrompt, confirm, confirmName, type PromptContext, show
 import type { Io } from './io.ts';
 import type { GlobalOptions } from './options/global-options.ts';
 import { makeRenderer } from './render/renderer.ts';
-import { handleSignals, leaveSignalsToChild } from './signals.ts';
+import { handleSignals, leaveSignalsToChild, withDefaultSignals } from './signals.ts';
 import { type InProgress, watchInProgress } from './waits/in-progress.ts';
 import { type FindCause, type StalledWaits, watchStalledWaits } from './waits/stalled-waits.ts';
 import { watchTimeouts } from './waits/timeout-hint.ts';
@@ -78,6 +80,7 @@ export function openSession(
 ): OpenSession {
   const bus = new EventBus();
   const controller = new AbortController();
+  abortReadsWith(controller.signal);
   const redactor = new Redactor();
   for (const password of proxyPasswords(io.env)) redactor.add(password);
   const renderer = makeRenderer(io, options);
@@ -123,6 +126,7 @@ export function openSession(
     clearTimeout(deadline);
     stalls.close();
     removeSignals();
+    abortReadsWith(undefined);
     renderer.close();
     await journal.close();
   };
@@ -204,7 +208,9 @@ export async function readSpec(
   { showWarnings, isStrict = showWarnings, warnIfLab = showWarnings, single = false, isOffline }: SpecSettings = {},
 ): Promise<ClusterSpec> {
   const { findSpec } = await import('./options/cluster-file.ts');
-  const { spec, warnings } = await findSpec({ ...options, single, misread: isStrict ? 'refuse' : 'allow' });
+  const { spec, warnings } = await withDefaultSignals(() =>
+    findSpec({ ...options, single, misread: isStrict ? 'refuse' : 'allow' }),
+  );
   defaultTimeFactor(spec.timeFactor);
   const { http: HTTP_PROXY, https: HTTPS_PROXY } = spec.proxy ?? {};
   for (const password of proxyPasswords({ HTTP_PROXY, HTTPS_PROXY })) ctx.redactor.add(password);

@@ -45,3 +45,17 @@ export function leaveSignalsToChild(): () => void {
     process.off('SIGINT', ignore);
   };
 }
+
+/**
+ * For work that only reads, and may compute for seconds. Handlers cannot run during a computation, so the signals get
+ * their default action meanwhile, and end the process at once.
+ */
+export async function withDefaultSignals<T>(work: () => Promise<T>): Promise<T> {
+  const handlers = SIGNALS.flatMap((signal) => process.listeners(signal).map((handler) => ({ signal, handler })));
+  for (const { signal, handler } of handlers) process.off(signal, handler);
+  try {
+    return await work();
+  } finally {
+    for (const { signal, handler } of handlers) process.on(signal, handler);
+  }
+}

@@ -1,5 +1,6 @@
 // `quorate status --watch`: redraws in place on a terminal, and prints one snapshot per change elsewhere.
 
+import { ownSequences } from '../core/terminal/escape.ts';
 import { truncate } from '../core/terminal/style.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import type { ClusterState } from '../dashboard/monitor/picture.ts';
@@ -38,13 +39,13 @@ export async function showLiveStatus(
     return follow(source, signal, (picture) => io.stdout.write(`${show(picture)}\n\n`));
   }
   const keys = readKeys(io);
-  io.stdout.write(ENTER);
+  io.stdout.write(ownSequences(ENTER));
   try {
     const draw = () => io.stdout.write(screen(source, theme, io.stdout, render));
     await until(AbortSignal.any([signal, keys.quit]), source, draw);
   } finally {
     keys.end();
-    io.stdout.write(LEAVE);
+    io.stdout.write(ownSequences(LEAVE));
   }
 }
 
@@ -135,8 +136,10 @@ function screen(
   const foot = style.dim(
     hidden <= 0 ? 'q quits' : `q quits; ${hidden} more ${hidden === 1 ? 'line' : 'lines'} in a taller window`,
   );
-  const cut = [...shown, foot].map((line) => `${truncate(line, columns - 1, glyphs.ellipsis)}${CLEAR_LINE}`);
-  return `${HOME}${cut.join('\n')}${CLEAR_BELOW}`;
+  const cut = [...shown, foot].map(
+    (line) => `${truncate(line, columns - 1, glyphs.ellipsis)}${ownSequences(CLEAR_LINE)}`,
+  );
+  return `${ownSequences(HOME)}${cut.join('\n')}${ownSequences(CLEAR_BELOW)}`;
 }
 
 /** q and Ctrl-C, which a terminal in raw mode sends as a character. */

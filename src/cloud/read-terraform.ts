@@ -1,10 +1,11 @@
 // Gets outputs and plans from files, from a pipe, or from OpenTofu and Terraform themselves.
-import { open, readFile, stat } from 'node:fs/promises';
+
+import { open, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { decodeText } from '../core/files/user-text.ts';
+import { FILE_LIMITS, requireShallowJson } from '../core/files/limits.ts';
+import { decodeText, readUserFile, readUserStream, readUserText } from '../core/files/user-file.ts';
 import { runCommand } from '../core/processes/command.ts';
 import { parseTerraform, type TerraformOutputs, type TerraformPlan } from './terraform.ts';
 
@@ -24,16 +25,26 @@ interface Found {
  * TERRAFORM_UNREADABLE, HOST_TOOL_MISSING, and the errors of runCommand.
  */
 export async function readTerraform(ctx: Context, source: string, stdin: NodeJS.ReadableStream): Promise<Found> {
-  if (source === '-') return { content: parseTerraform(await text(stdin)) };
+  if (source === '-') return { content: parseTerraform(await textOf(readUserStream(stdin, FILE_LIMITS.terraform))) };
   if (await isDirectory(source)) {
     const { stdout } = await runTerraform(ctx, source, ['output', '-json']);
     return { content: parseTerraform(stdout) };
   }
-  if (!(await isSavedPlan(source))) return { content: parseTerraform(decodeText(await readFile(source)).text) };
+  if (!(await isSavedPlan(source)))
+    return { content: parseTerraform(await textOf(readUserFile(source, FILE_LIMITS.terraform), source)) };
   const [directory, file] = [dirname(source), basename(source)];
   const { stdout, program } = await runTerraform(ctx, directory, ['show', '-json', file]);
   const where = directory === '.' ? [] : [`-chdir=${directory}`];
   return { content: parseTerraform(stdout), apply: [program, ...where, 'apply', file] };
+}
+
+async function textOf(reading: Promise<Buffer>, path?: string): Promise<string> {
+  try {
+    return requireShallowJson(decodeText(await reading, path));
+  } catch (cause) {
+    const message = `cannot read ${path ?? 'standard input'}: ${messageOf(cause)}`;
+    throw new QuorateError('TERRAFORM_UNREADABLE', message, { hint: 'pass the output of: tofu output -json', cause });
+  }
 }
 
 async function isDirectory(path: string): Promise<boolean> {
@@ -48,7 +59,9 @@ async function isDirectory(path: string): Promise<boolean> {
 }
 
 async function isSavedPlan(path: string): Promise<boolean> {
-  const file = await open(path);
+  // Reading from a pipe would take those bytes away. A file that cannot be opened is reported when it is read.
+  const file = (await stat(path)).isFile() ? await open(path).catch(() => undefined) : undefined;
+  if (file === undefined) return false;
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(PLAN_MARK.length), 0, PLAN_MARK.length);
     return buffer.subarray(0, bytesRead).toString('latin1') === PLAN_MARK;
@@ -77,6 +90,6 @@ async function runTerraform(
 
 /** If both tofu and terraform are installed, prefers the one that initialized the directory. */
 async function programsFor(directory: string): Promise<readonly string[]> {
-  const lock = await readFile(join(directory, '.terraform.lock.hcl'), 'utf8').catch(() => '');
+  const lock = await readUserText(join(directory, '.terraform.lock.hcl')).catch(() => '');
   return lock.includes('registry.terraform.io/') ? ['terraform', 'tofu'] : ['tofu', 'terraform'];
 }

@@ -72,7 +72,9 @@ const change = z.looseObject({
 export function parseTerraform(text: string): TerraformOutputs | TerraformPlan {
   const document = parseJson(text);
   if (PLAN_FIELDS.some((field) => field in document && !isOutput(document[field]))) return planOf(document);
-  const values = asObject(asObject(document.values)?.outputs) ?? document;
+  // `show -json` has the outputs below `values`, and a state file at its top.
+  const state = typeof document.lineage === 'string' ? document : asObject(document.values);
+  const values = asObject(state?.outputs) ?? document;
   const own = 'machines' in document ? document : asObject(values.quorate)?.value;
   if (own === undefined) throw withoutOutput(Object.keys(values));
   const { name, endpoint, machines } = checked(outputs, own, 'quorate');

@@ -52,3 +52,20 @@ export function abbreviateNames(names: readonly string[], shown = 5): string {
   const more = names.length - shown;
   return `${names.slice(0, shown).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
+
+/** `U+00A0` */
+export function codePointName(character: string): string {
+  return `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
+}
+
+/** Text from web pages and word processors has spaces, quotes and dashes that only look like those of ASCII. */
+export function oddCharacterIn(line: string): string | undefined {
+  const found = /[^\t\r -~\p{L}\p{M}\p{N}]/u.exec(line.replace(/(?:^| )#.*/, ''));
+  return found ? `column ${found.index + 1} has ${codePointName(found[0])}, which is not plain ASCII` : undefined;
+}
+
+/** The name of the first invisible character, except for joiners and marks of direction, which some scripts need. */
+export function invisibleCharacterIn(text: string): string | undefined {
+  const found = /(?![ \t\n\r\u061C\u200C-\u200F])[\p{Z}\p{Cc}\p{Cf}]/u.exec(text);
+  return found ? `the invisible character ${codePointName(found[0])}` : undefined;
+}

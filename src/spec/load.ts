@@ -1,12 +1,14 @@
 // Reads a cluster.yaml into a ClusterSpec, or throws one error with all of its problems.
-import { readFile, readlink } from 'node:fs/promises';
+
+import { readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { decodeText, withUnixLines } from '../core/files/user-text.ts';
+import { FILE_LIMITS, RefusedFile } from '../core/files/limits.ts';
+import { readUserText } from '../core/files/user-file.ts';
 import { hidePasswords } from '../core/secrets/redact.ts';
 import { checkSemantics } from './checks/index.ts';
 import { clusterFileText } from './export.ts';
-import { attributeToBadCharacters, checkCharacters } from './mistakes/characters.ts';
+import { checkCharacters, withOddCharacters } from './mistakes/characters.ts';
 import { attributeToCommas } from './mistakes/commas.ts';
 import { checkMisreadings } from './mistakes/misreadings.ts';
 import { detectOtherToolFile } from './mistakes/other-tools.ts';
@@ -49,7 +51,7 @@ export interface LoadedSpec {
 export async function loadSpec(path: string, { inspect, ...options }: LoadOptions = {}): Promise<LoadedSpec> {
   const text = await readSpecFile(path);
   if (text.includes('waitFor')) await loadCel();
-  const { draft } = checkSchema(readDocument(text));
+  const { draft } = checkSchema(withinLimits(path, () => readDocument(text)));
   const defaults = defaultsOf(draft);
   const findings = await inspect?.(withFields(draft, defaults));
   const { spec, warnings } = parseSpec(text, path, { today: isoDate(), findings, ...options });
@@ -67,10 +69,12 @@ export async function specWithVersion(spec: ClusterSpec, version: string): Promi
   return { ...spec, kubernetesVersion: version };
 }
 
-async function readSpecFile(path: string): Promise<string> {
+/** Throws SPEC_NOT_FOUND, and SPEC_INVALID for a file that is too large or not UTF-8. */
+export async function readSpecFile(path: string): Promise<string> {
   try {
-    return withUnixLines(decodeText(await readFile(path)).text);
+    return await readUserText(path, FILE_LIMITS.cluster);
   } catch (cause) {
+    if (cause instanceof RefusedFile) throw refusal(path, cause);
     const isMissing = (cause as NodeJS.ErrnoException).code === 'ENOENT';
     const target = isMissing ? await readlink(path).catch(() => undefined) : undefined;
     const missing =
@@ -86,14 +90,13 @@ async function readSpecFile(path: string): Promise<string> {
 
 /** `file` is only for messages. The thrown error has the report as message, and the list as `data.problems`. */
 export function parseSpec(text: string, file = 'cluster.yaml', options: ParseOptions = {}): LoadedSpec {
-  const found = check(text, options);
-  const recheck = (meant: string) => check(meant, options);
-  const explained = attributeToBadCharacters(text, found.problems, (meant) => recheck(meant).problems);
-  const problems = sortProblems(explained ?? attributeToSlip(text, found, recheck) ?? found.problems);
+  withinLimits(file, () => refuseOtherFile(text, file));
+  const found = withinLimits(file, () => check(text, options));
+  const explained = withinLimits(file, () => attributeToSlip(text, found, (meant) => check(meant, options)));
+  const problems = withOddCharacters(text, sortProblems(explained ?? found.problems));
   const errors = problems.filter(({ kind }) => kind !== 'warning');
   const warnings = problems.filter(({ kind }) => kind === 'warning');
   if (errors.length === 0 && found.file !== undefined) return { spec: resolveSpec(found.file), warnings };
-  refuseOtherFile(text, file);
   const onlyUnsupported = errors.every(({ kind }) => kind === 'unsupported');
   throw new QuorateError(
     onlyUnsupported ? 'SPEC_UNSUPPORTED' : 'SPEC_INVALID',
@@ -106,12 +109,26 @@ export function parseSpec(text: string, file = 'cluster.yaml', options: ParseOpt
 function refuseOtherFile(text: string, file: string): void {
   const other = detectOtherToolFile(text);
   if (other === undefined) return;
-  const message = `${file} is ${other.what}, not a quorate cluster.yaml`;
-  const place = { path: '', line: 1, column: 1, length: 1 };
-  const problems: readonly SpecProblem[] = [
-    { kind: 'invalid', code: 'SPEC_INVALID', ...place, message, fix: other.hint },
-  ];
-  throw new QuorateError('SPEC_INVALID', message, { hint: other.hint, data: { file, problems } });
+  throw aboutWholeFile(file, `${file} is ${other.what}, not a quorate cluster.yaml`, other.hint);
+}
+
+function withinLimits<T>(file: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof RefusedFile ? refusal(file, error) : error;
+  }
+}
+
+function refusal(file: string, { message, line }: RefusedFile): QuorateError {
+  const hint = 'correct the file, or name another; the limits are in docs/reference/cluster-yaml.md#limits-of-files';
+  return aboutWholeFile(file, `cannot read ${file}: ${message}`, hint, line);
+}
+
+function aboutWholeFile(file: string, message: string, hint: string, line = 1): QuorateError {
+  const place = { path: '', line, column: 1, length: 1 };
+  const problems: readonly SpecProblem[] = [{ kind: 'invalid', code: 'SPEC_INVALID', ...place, message, fix: hint }];
+  return new QuorateError('SPEC_INVALID', message, { hint, data: { file, problems } });
 }
 
 function check(text: string, options: ParseOptions): Checked & { readonly file?: ClusterFile } {
@@ -131,10 +148,9 @@ function check(text: string, options: ParseOptions): Checked & { readonly file?:
   const found = attributeToCommas(written, [
     ...findings,
     ...checkSemantics(withFields(draft, withoutKubelet(omitted)), options.today, omitted),
-    ...checkCharacters(file),
   ]);
   const refused = found.filter(({ kind }) => kind !== 'warning');
-  const own = [...found, ...unlessReported([...checkMisreadings(written)], refused)];
+  const own = [...found, ...unlessReported([...checkMisreadings(written), ...checkCharacters(file)], refused)];
   const all = [...own, ...unlessReported(options.findings ?? [], own)];
   const misplaced = findings.filter(({ isLayout }) => isLayout).map((one) => problemOf(document, one).line);
   return {

@@ -95,24 +95,27 @@ export function formatReport(file: string, text: string, problems: readonly Spec
   const warnings = problems.filter(({ kind }) => kind === 'warning').length;
   const more = warnings === 0 ? '' : ` and ${count(warnings, 'warning')}`;
   const head = `${file} has ${count(problems.length - warnings, 'problem')}${more}:`;
-  return [head, ...problems.map((problem) => formatProblem(file, text, problem))].join('\n\n');
+  const lines = text.split(/\r?\n/);
+  const contentAt = lines.findIndex((line) => /^[^#]*\b(?:hostFiles|values)\b/.test(line));
+  const shown = (problem: SpecProblem) =>
+    mayShowContent(contentAt, problem) ? [] : excerpt(lines[problem.line - 1] ?? '', problem);
+  return [head, ...problems.map((problem) => formatProblem(file, problem, shown(problem)))].join('\n\n');
 }
 
-export function formatProblem(file: string, text: string, problem: SpecProblem): string {
+function formatProblem(file: string, problem: SpecProblem, shown: readonly string[]): string {
   const { line, column, message, fix, kind } = problem;
   const label = kind === 'invalid' ? '' : kind === 'unsupported' ? 'unsupported: ' : 'warning: ';
-  const shown = mayShowContent(text, problem) ? [] : excerpt(text, problem);
   return [`${file}:${line}:${column}: ${label}${message}`, ...shown, `  fix: ${fix}`].join('\n');
 }
 
 /** Host files and values can be secret. A syntax error has no path, so any later line may be such content. */
-function mayShowContent(text: string, { path, line }: SpecProblem): boolean {
-  const isAfter = text.split('\n', line).some((earlier) => /^[^#]*\b(?:hostFiles|values)\b/.test(earlier));
+function mayShowContent(contentAt: number, { path, line }: SpecProblem): boolean {
+  const isAfter = contentAt >= 0 && line > contentAt;
   return /^spec\.(?:hostFiles|addons\[\d+\]\.values\b)/.test(path) || (path === '' && isAfter);
 }
 
 function excerpt(text: string, { line, column, length }: SpecProblem): readonly string[] {
-  const source = visible(text.split(/\r?\n/)[line - 1] ?? '');
+  const source = visible(text);
   if (source.trim() === '') return [];
   const start = Math.max(0, Math.min(column - 1 - 30, source.length - MAX_EXCERPT));
   const isCut = source.length > MAX_EXCERPT;
@@ -130,6 +133,6 @@ function excerpt(text: string, { line, column, length }: SpecProblem): readonly 
 /** Tabs and control characters would shift the caret, or change the terminal. */
 function visible(text: string): string {
   return hidePasswords(text)
-    .replace(/\p{Cc}/gu, ' ')
+    .replace(/[\p{Cc}\p{Bidi_Control}]/gu, ' ')
     .replace(/^\uFEFF/, ' ');
 }

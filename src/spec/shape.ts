@@ -2,7 +2,7 @@
 import type * as z from 'zod';
 import { findFieldPaths, schemaAt } from './json-schema.ts';
 import { assignment, formatFix, formFix, removalFix, typeFix } from './mistakes/fixes.ts';
-import { meantValue } from './mistakes/meant.ts';
+import { sameValue } from './mistakes/same-value.ts';
 import { didYouMean } from './mistakes/suggest.ts';
 import { DUAL_STACK_PATTERN } from './network/cidr.ts';
 import { formatPath, invalid, mayBeSecret, type SpecFinding, type SpecPath, unsupported } from './problem.ts';
@@ -115,9 +115,14 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
 
 /** Suggesting the first allowed value is unsafe: it could be the Pod Security level `privileged`. */
 function choiceFix(path: SpecPath, value: unknown, values: readonly string[]): string {
-  const isOnly = values.length === 1 || path.at(-1) === 'cni';
-  const meant = meantValue(path, value) ?? didYouMean(String(value), values) ?? (isOnly ? values[0] : undefined);
-  return meant === undefined ? formFix(path, value) : `write: ${assignment(path, meant)}`;
+  const same = values.length === 1 ? values[0] : sameValue(path, value);
+  return same === undefined ? choiceRule(value, values) : `write: ${assignment(path, same)}`;
+}
+
+/** For a word that is not among the allowed ones. */
+export function choiceRule(value: unknown, values: readonly string[]): string {
+  const meant = didYouMean(String(value), values);
+  return meant === undefined ? `write one of: ${values.join(', ')}` : `did you mean the value ${meant}?`;
 }
 
 function tooSmall(issue: Extract<Issue, { code: 'too_small' }>): string {

@@ -75,19 +75,8 @@ export function parseMemory(text: string): number | undefined {
   return Math.round(Number.parseFloat(text) * unit);
 }
 
-/** 8GiB for 8 gb, 8G and 8gi; undefined without a unit. */
-export function toMemory(text: string): string | undefined {
-  const [, amount, unit = ''] = /^\s*([0-9]+(?:\.[0-9]+)?)\s*([mg])(?:i?b?)\s*$/i.exec(text) ?? [];
-  return amount === undefined ? undefined : `${amount}${unit.toUpperCase()}iB`;
-}
-
 /** Of a pod, in Kubernetes' units. Without the others, `4m` cannot be taken for four thousandths of a byte. */
 export const MEMORY_LIMIT: RegExp = /^(?:none|[0-9]+(?:\.[0-9]+)?[MG]i)$/;
-
-/** 8Gi for 8 gb, 8G and 8GiB, and none for the words that mean it. */
-export function toMemoryLimit(text: string): string | undefined {
-  return /^(?:none|off|false|unlimited|0)$/i.test(text) ? 'none' : toMemory(text)?.slice(0, -1);
-}
 
 /** The nearest valid name; may be empty. */
 export function toLabelName(text: string): string {
@@ -96,38 +85,6 @@ export function toLabelName(text: string): string {
     .replace(/[^a-z0-9]+/g, '-')
     .slice(0, 63)
     .replace(/^-+|-+$/g, '');
-}
-
-function withoutScheme(text: string): string {
-  return text
-    .trim()
-    .replace(/^[a-z]+:\/\//i, '')
-    .replace(/\/+$/, '');
-}
-
-/** registry.example.com/k8s for https://registry.example.com/v2/k8s/ */
-export function toRegistryPrefix(text: string): string {
-  return withoutScheme(text)
-    .replace(/^([^/]+)\/v2(?=\/|$)/, '$1')
-    .toLowerCase();
-}
-
-/** https://mirror.example.com for mirror.example.com/ */
-export function toMirrorUrl(text: string): string {
-  return `${text.trim().startsWith('http://') ? 'http' : 'https'}://${withoutScheme(text)}`;
-}
-
-/** http://proxy.example.com:3128 for proxy.example.com:3128 */
-export function toProxyUrl(text: string): string {
-  const [host] = withoutScheme(text).split('/', 1);
-  return `${text.trim().startsWith('https://') ? 'https' : 'http'}://${host}`;
-}
-
-/** .example.com for *.example.com:443 */
-export function toNoProxy(text: string): string {
-  return withoutScheme(text)
-    .replace(/^\*(?=\.)/, '')
-    .replace(/:[0-9]+$/, '');
 }
 
 /** Patterns of fields with addresses. */

@@ -8,7 +8,7 @@ import { bgpPasswordPath } from '../cluster/addons/metallb/password.ts';
 import { type EntryFile, entryPath, readEntryFiles } from '../cluster/named-files/files.ts';
 import { readTextOrUndefined } from '../core/files/file.ts';
 import { expandHome } from '../core/files/paths.ts';
-import { decodeText } from '../core/files/user-text.ts';
+import { decodeText } from '../core/files/user-file.ts';
 import { proxyPasswords } from '../core/network/proxy.ts';
 import { clusterFileText } from '../spec/export.ts';
 import { allFenceDevices } from '../spec/settings/fencing.ts';
@@ -72,12 +72,13 @@ export async function learnFromHost(collection: Collection, spec: ClusterSpec): 
       manifests.push(...(found?.manifests ?? []));
     }
     for (const file of [...values, ...manifests]) {
-      const { text } = decodeText(file.content);
       try {
+        const text = decodeText(file.content);
         if (values.includes(file)) secrets.addTree(parseDocuments(text));
         else learnObjects(secrets, parseDocuments(text));
       } catch {
-        secrets.addSettings(text);
+        // An earlier release may have installed it from UTF-16, whose secrets must not reach the bundle either.
+        secrets.addSettings(file.content.toString().replace(/[\0\r\uFFFD]/g, ''));
       }
     }
   }

@@ -1,11 +1,13 @@
 // Reads bundles. Nothing of a bundle is used before its signature and its own checksum are verified.
+
 import { constants } from 'node:fs';
-import { copyFile, open, readFile, rm, stat } from 'node:fs/promises';
+import { copyFile, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { mapLimit, once } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { exists, sha256File } from '../../core/files/file.ts';
+import { readUserFile } from '../../core/files/user-file.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import {
   binaryKey,
@@ -50,7 +52,7 @@ export function lazyBundle(dir: string, keyFile?: string): BundleOpener {
  * ARTIFACT_CORRUPT if a file is missing, BUNDLE_UNFIT, BUNDLE_UNTRUSTED, USAGE for a bad key file.
  */
 export async function openBundle(ctx: Context, dir: string, keyFile?: string): Promise<Bundle> {
-  const list = await readFile(join(dir, CHECKSUMS_FILE)).catch(async (error: unknown) => {
+  const list = await readUserFile(join(dir, CHECKSUMS_FILE)).catch(async (error: unknown) => {
     throw await noBundle(dir, error);
   });
   const signedBy = await verifySignature(ctx, dir, list, keyFile);
@@ -100,7 +102,7 @@ async function verifySignature(
   keyFile: string | undefined,
 ): Promise<string | undefined> {
   const key = keyFile === undefined ? undefined : await readVerificationKey(keyFile);
-  const signature = await readFile(join(dir, SIGNATURE)).catch((error: NodeJS.ErrnoException) => {
+  const signature = await readUserFile(join(dir, SIGNATURE)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw untrusted(`${join(dir, SIGNATURE)} cannot be read: ${error.message}`, 'copy the bundle again');
   });

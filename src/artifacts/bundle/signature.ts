@@ -12,7 +12,7 @@ import { rm } from 'node:fs/promises';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { createFile } from '../../core/files/atomic-file.ts';
 import { expandHome } from '../../core/files/paths.ts';
-import { readUserText } from '../../core/files/user-text.ts';
+import { readUserText } from '../../core/files/user-file.ts';
 
 export interface SigningKey {
   /** The private key: it signs. */

@@ -1,10 +1,11 @@
 // Reads registry credentials (in docker login's format) and CA certificates from files on the operator's host.
-import { readFile } from 'node:fs/promises';
+
 import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { requireShallowJson } from '../../core/files/limits.ts';
 import { expandHome } from '../../core/files/paths.ts';
-import { readUserText } from '../../core/files/user-text.ts';
+import { readUserFile, readUserText } from '../../core/files/user-file.ts';
 import { readCertificates } from '../../core/formats/pem.ts';
 import { parseJson } from '../../core/text.ts';
 import { registryOf } from '../../spec/settings/registries.ts';
@@ -61,12 +62,14 @@ function passwordOf(credential: string): string {
 
 /** Throws CREDENTIALS_UNREADABLE. */
 export async function readAuthFile(path: string, registries: RegistriesSpec): Promise<ReadonlyMap<string, string>> {
-  const text = await readUserText(expandHome(path)).catch((error: unknown) => {
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const why = isMissing ? 'there is no such file' : messageOf(error);
-    const write = `write it with docker login ${namedIn(registries)[0] ?? 'REGISTRY'}`;
-    throw unreadable(path, `cannot read ${path}: ${why}`, `${write}, or change registries.credentialsFile`, error);
-  });
+  const text = await readUserText(expandHome(path))
+    .then(requireShallowJson)
+    .catch((error: unknown) => {
+      const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+      const why = isMissing ? 'there is no such file' : messageOf(error);
+      const write = `write it with docker login ${namedIn(registries)[0] ?? 'REGISTRY'}`;
+      throw unreadable(path, `cannot read ${path}: ${why}`, `${write}, or change registries.credentialsFile`, error);
+    });
   const found = dockerConfig.safeParse(parseJson(text));
   if (!found.success) throw unreadable(path, `${path} is not a file that docker login writes`, EXAMPLE);
   const { credentials, lacking } = parseAuths(found.data);
@@ -121,16 +124,16 @@ const exampleFor = (registry = 'registry.example.com') =>
 const EXAMPLE = exampleFor();
 
 async function readCaFile(path: string): Promise<string> {
-  const bytes = await readFile(expandHome(path)).catch((error: unknown) => {
+  const bytes = await readUserFile(expandHome(path)).catch((error: unknown) => {
     const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : messageOf(error);
     const hint = 'create the file and make it readable, or change registries.caFiles';
     throw unreadable(path, `cannot read ${path}: ${why}`, hint, error);
   });
   try {
-    return readCertificates(bytes);
+    return readCertificates(bytes, expandHome(path));
   } catch (error) {
     const hint = "set registries.caFiles to the registry's CA certificate, in PEM format";
-    throw unreadable(path, `${path} has no certificate`, hint, error);
+    throw unreadable(path, messageOf(error), hint, error);
   }
 }
 

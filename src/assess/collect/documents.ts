@@ -1,8 +1,8 @@
 // Splits saved output of kubectl into JSON or YAML documents. People append with >> and redirect with 2>&1.
 
-import { LineCounter, parseAllDocuments } from 'yaml';
-import { decodeText, withUnixLines } from '../../core/files/user-text.ts';
-import { normalizeCharacters, yamlProblem } from '../../core/formats/yaml-characters.ts';
+import { FILE_LIMITS, RefusedFile } from '../../core/files/limits.ts';
+import { decodeText, readUserStream, withUnixLines } from '../../core/files/user-file.ts';
+import { ALL_ALIASES, oddCharacterNote, readYaml } from '../../core/formats/read-yaml.ts';
 import { parseJson } from '../../core/text.ts';
 import { type Bytes, peek } from './inputs.ts';
 import { JsonStream, LOG_END, LOG_START } from './json-stream.ts';
@@ -18,8 +18,6 @@ const YAML_LIST = /^(?<head>[\s\S]*?^items:\n)(?<items>- [\s\S]*?)(?<tail>^[a-z]
 const LOGS = new RegExp(`^${LOG_START}[\\s\\S]*?(${LOG_END}.*|(?![\\s\\S]))`, 'gm');
 /** Other text may be YAML's flow style. */
 const STARTS_AS_JSON = /^\s*(\{\s*["}]|\[\s*[{\]])/;
-/** YAML is read as one string. */
-const LARGEST_YAML_MIB = 256;
 
 /** A top-level value, or an item that is read before the end of its list. */
 export interface Document {
@@ -32,15 +30,19 @@ export interface Document {
  * JSON is streamed. YAML is read whole, and parsed only if `isWanted` accepts its text. Throws an Error that never
  * quotes the text, which can hold Secrets.
  */
-export async function* documentsIn(bytes: Bytes, isWanted: (yaml: string) => boolean): AsyncGenerator<Document> {
+export async function* documentsIn(
+  bytes: Bytes,
+  isWanted: (yaml: string) => boolean,
+  path?: string,
+): AsyncGenerator<Document> {
   const { head, all } = await peek(bytes);
   if (startsAsJson(head.toString('latin1'))) return yield* jsonDocuments(all);
-  const text = withUnixLines(decodeText(await readWhole(all)).text);
-  // JSON in another encoding, such as PowerShell's UTF-16, shows only after decoding.
+  const text = withUnixLines(decodeText(withoutLogs(await readUserStream(all, FILE_LIMITS.yamlDump)), path));
+  // JSON after a byte order mark shows only after decoding.
   if (startsAsJson(text.slice(0, head.length))) return yield* jsonDocuments([Buffer.from(text)]);
   if (!isWanted(text)) return;
   let linesBefore = 0;
-  for (const part of yamlParts(withoutLogsAndNoise(text))) {
+  for (const part of yamlParts(text.replace(NOISE, ''))) {
     for (const value of yamlDocuments(part, linesBefore)) yield { value };
     linesBefore += lineBreaksIn(part);
   }
@@ -50,24 +52,17 @@ function startsAsJson(head: string): boolean {
   return STARTS_AS_JSON.test(head.replace(NOISE, ''));
 }
 
-/** Line breaks stay, so that errors name the right line. */
-function withoutLogsAndNoise(text: string): string {
-  return text.replace(LOGS, (log) => log.replace(/.+/g, '')).replace(NOISE, '');
+/** Logs can have any bytes. Line breaks stay, so that errors name the right line. */
+function withoutLogs(bytes: Buffer): Buffer {
+  if (!bytes.includes(LOG_START)) return bytes;
+  return Buffer.from(
+    bytes.toString('latin1').replace(LOGS, (log) => log.replace(/.+/g, '')),
+    'latin1',
+  );
 }
 
 function lineBreaksIn(text: string): number {
   return text.split('\n').length - 1;
-}
-
-async function readWhole(bytes: Bytes): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of bytes) {
-    size += chunk.length;
-    if (size > LARGEST_YAML_MIB * 2 ** 20) throw new Error(`it is larger than ${LARGEST_YAML_MIB} MiB, and not JSON`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 async function* jsonDocuments(bytes: Bytes | readonly Buffer[]): AsyncGenerator<Document> {
@@ -116,13 +111,16 @@ function yamlDocuments(text: string, linesBefore: number): unknown[] {
 }
 
 function parseYaml(text: string, linesBefore: number): unknown[] {
-  const lineCounter = new LineCounter();
-  return parseAllDocuments(text, { merge: true, prettyErrors: false, lineCounter }).map((document) => {
-    const [error] = document.errors;
-    if (error === undefined) return document.toJS();
-    const hasOddCharacters = normalizeCharacters(text) !== text;
-    const characterProblem = hasOddCharacters ? yamlProblem('\n'.repeat(linesBefore) + text) : undefined;
-    const what = error.code === 'DUPLICATE_KEY' ? 'repeats a key' : 'is not valid JSON or YAML';
-    throw new Error(characterProblem ?? `line ${linesBefore + lineCounter.linePos(error.pos[0]).line} ${what}`);
-  });
+  try {
+    const { documents, lines } = readYaml(text, FILE_LIMITS.yamlDump, { uniqueKeys: true });
+    return documents.map((document) => {
+      const [error] = document.errors;
+      if (error === undefined) return document.toJS(ALL_ALIASES);
+      const { line } = lines.linePos(error.pos[0]);
+      const what = error.code === 'DUPLICATE_KEY' ? 'repeats a key' : 'is not valid JSON or YAML';
+      throw new Error(`line ${linesBefore + line} ${what}${oddCharacterNote(text, line)}`);
+    });
+  } catch (error) {
+    throw error instanceof RefusedFile && error.line ? new RefusedFile(error.reason, linesBefore + error.line) : error;
+  }
 }

@@ -61,7 +61,7 @@ export class Dump {
     const isWanted = (yaml: string) => !isPart || this.#atPath !== undefined || HAS_KIND.test(yaml);
     // The kind of a list may follow its items.
     let waiting: unknown[] = [];
-    for await (const { value, list } of documentsIn(bytes, isWanted)) {
+    for await (const { value, list } of documentsIn(bytes, isWanted, isPart || path === '-' ? undefined : path)) {
       if (list !== undefined) {
         if ((value as Fields).kind ?? (list as Fields).kind) this.#add(value, typeOfItems(list));
         else waiting.push(value);

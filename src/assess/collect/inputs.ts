@@ -1,10 +1,12 @@
 // The files behind a path, as streams: the file itself, or those of a directory or a tar archive. Nothing is unpacked.
+
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
 
 export type Bytes = AsyncIterable<Buffer>;
 
@@ -16,8 +18,7 @@ export interface Input {
   readonly bytes: Bytes | undefined;
 }
 
-/** Of one archive or compressed file, after decompression. */
-export const MAX_UNPACKED_GIB = 4;
+const MAX_UNPACKED_GIB = FILE_LIMITS.packedDump.mib / 1024;
 const HEAD_BYTES = 16_384;
 const CHUNK_BYTES = 262_144;
 const OBJECTS = /(^|\/)[^./][^/]*\.(json|ya?ml)$/i;

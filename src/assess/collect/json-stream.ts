@@ -1,4 +1,5 @@
 // Cuts a stream of JSON values into the items of their lists, so that a large list is never in memory as a whole.
+import { FILE_LIMITS, MAX_DEPTH, RefusedFile, requireSize, TOO_DEEP } from '../../core/files/limits.ts';
 
 /** `item`: an element of a top-level array or of `items`. `value`: a top-level value, without those elements. */
 export interface Piece {
@@ -12,8 +13,6 @@ const [QUOTE, BACKSLASH, NEWLINE, SPACE] = [0x22, 0x5c, 0x0a, 0x20];
 const [OPEN_OBJECT, CLOSE_OBJECT, OPEN_ARRAY, CLOSE_ARRAY] = [0x7b, 0x7d, 0x5b, 0x5d];
 /** `kubectl cluster-info dump` puts the logs of containers between its lists. */
 export const [LOG_START, LOG_END] = ['==== START logs for', '==== END logs for'] as const;
-/** Far more than the API server accepts for an object. */
-const LARGEST_PIECE = 128 * 2 ** 20;
 
 export class JsonStream {
   #depth = 0;
@@ -55,7 +54,7 @@ export class JsonStream {
 
   #keep(part: Buffer): void {
     this.#size += part.length;
-    if (this.#size > LARGEST_PIECE) throw new Error('it holds a value that is too large for a Kubernetes object');
+    requireSize(this.#size + this.#value.length, FILE_LIMITS.jsonValue);
     this.#parts.push(part);
   }
 
@@ -76,6 +75,7 @@ export class JsonStream {
       else if (isInString) at += Number(byte === BACKSLASH);
       else if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
         if (++depth <= outer + 1) break;
+        if (depth > MAX_DEPTH) throw new RefusedFile(TOO_DEEP);
       } else if ((byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) && --depth <= outer) break;
     }
     [this.#depth, this.#isInString, this.#isEscaped] = [depth, isInString, at > chunk.length];

@@ -140,7 +140,10 @@ class Harms {
 
   ofEntry(entry: Entry): Application {
     const all = [...(chainsOf(this.cluster).links.get(entry) ?? entry.backends)];
-    const links = all.filter(({ accepted }) => accepted === undefined);
+    const backends = [...entry.backends];
+    const accepted = backends.every((one) => one.accepted !== undefined) ? backends[0]?.accepted : undefined;
+    // An accepted outage is still shown. It does not count against an entry that merely needs its subject.
+    const links = accepted === undefined ? all.filter((one) => one.accepted === undefined) : all;
     const ranked = this.worstFirst([...links.map((subject) => this.linkOf(subject)), this.worstOf(ALL_NODES)]);
     const [link] = ranked;
     const unread = link && isOutage(link) ? undefined : this.unreadBy(entry);
@@ -156,8 +159,6 @@ class Harms {
           ? 'no pod is behind it'
           : unread?.why;
     const repairs = broken ? repair(broken.groups).map(({ id }) => id) : [];
-    const backends = [...entry.backends];
-    const accepted = backends.every((one) => one.accepted !== undefined) ? backends[0]?.accepted : undefined;
     return {
       name: entry.name,
       kind: entry.kind,
@@ -173,14 +174,18 @@ class Harms {
   }
 }
 
+/** An entry shows accepted outages only if all of its backends have accepted them. */
+function shownOf(backends: readonly Subject[]): readonly Subject[] {
+  const open = backends.filter(({ accepted }) => accepted === undefined);
+  return open.length === 0 ? backends : open;
+}
+
 /** What no entry speaks for. Several Services of one workload are one application. */
 function others(cluster: Cluster, harms: Harms, options: Options): Application[] {
   const subjects = new Map(cluster.subjects.map((subject) => [idOf(subject.name), subject]));
   const entries = entriesOf(cluster);
   const keyFor = (subject: Subject) => subject.set ?? subject.groups[0]?.workload;
-  const reached = new Set(
-    entries.flatMap(({ backends }) => [...backends].filter((one) => one.accepted === undefined)).map(keyFor),
-  );
+  const reached = new Set(entries.flatMap(({ backends }) => shownOf([...backends])).map(keyFor));
   const found = new Map<unknown, Application>();
   const isForWrites = (id: string) =>
     Object.values(subjects.get(id)?.service?.selector ?? {}).some((one) => PRIMARY_VALUE.test(one));

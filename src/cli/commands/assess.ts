@@ -1,5 +1,7 @@
-import { readFile, stat, writeFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { stat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { text as readAsText } from 'node:stream/consumers';
 import { InvalidArgumentError, Option } from 'commander';
 import { BASELINE, type Baseline, compare } from '../../assess/baseline.ts';
 import { RECORDING_KIND } from '../../assess/collect/dump.ts';
@@ -13,13 +15,15 @@ import { renderAssessment } from '../../assess/report/terminal.ts';
 import { type Assessment, stateOf } from '../../assess/report/words.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { decodeText } from '../../core/files/user-text.ts';
+import { FILE_LIMITS, requireShallowJson } from '../../core/files/limits.ts';
+import { readUserText } from '../../core/files/user-file.ts';
 import { requireWritable } from '../../core/files/writable.ts';
 import { writeYaml } from '../../core/formats/yaml.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { parseJson, shellQuote } from '../../core/text.ts';
 import { API_VERSION, type CommandDefinition, type Invocation, type Result, type Session } from '../command.ts';
 import { record, type SourceFlags } from '../operations/record.ts';
+import { withDefaultSignals } from '../signals.ts';
 
 interface AssessFlags extends SourceFlags {
   readonly lose?: Loss;
@@ -108,36 +112,25 @@ export async function run(session: Session, { options: flags }: Invocation<Asses
     throw new QuorateError('USAGE', '--save and --html name the same file', { hint: 'choose two paths' });
   if (save !== undefined) await requireOwnFile('--save', save, `"kind":"${RECORDING_KIND}"`);
   if (html !== undefined) await requireOwnFile('--html', html, PAGE_MARK);
-  try {
-    const options = { namespaces: namespaces && [...namespaces] };
-    const judge = (one: Recording) => (lose ? assessLoss(one, lose, options) : assess(one, options));
-    const before = flags.baseline === undefined ? undefined : await readBaseline(flags.baseline, judge);
-    const { recording, kubectl } = await record(withSafeEvents(session), flags);
-    if (save !== undefined)
-      await write(
-        session,
-        save,
-        `${JSON.stringify({ apiVersion: API_VERSION, kind: RECORDING_KIND, ...recording })}\n`,
-      );
-    const findings = judge(recording);
-    const baseline = before && compare(findings, before);
-    const report: Assessment = { ...findings, serverVersion: recording.serverVersion, namespaces, kubectl, baseline };
-    if (html !== undefined) await write(session, html, renderAssessmentHtml(report));
-    const exitCode = EXIT_CODES[stateOf(report)];
-    return { data: report, text: (theme) => renderAssessment(report, theme, flags.all), exitCode };
-  } catch (error) {
-    if (!(error instanceof QuorateError)) throw error;
-    // Errors quote names from the cluster, and responses of any server.
-    const safe = (text: string): string => escapeControlCharacters(text.split('\n')).join('\n');
-    throw Object.assign(error, { message: safe(error.message), hint: safe(error.hint) });
-  }
+  const options = { namespaces: namespaces && [...namespaces] };
+  const judge = (one: Recording) => (lose ? assessLoss(one, lose, options) : assess(one, options));
+  const before = flags.baseline === undefined ? undefined : await readBaseline(flags.baseline, judge);
+  const { recording, kubectl } = await record(withSafeEvents(session), flags);
+  if (save !== undefined)
+    await write(session, save, `${JSON.stringify({ apiVersion: API_VERSION, kind: RECORDING_KIND, ...recording })}\n`);
+  const findings = await withDefaultSignals(async () => judge(recording));
+  const baseline = before && compare(findings, before);
+  const report: Assessment = { ...findings, serverVersion: recording.serverVersion, namespaces, kubectl, baseline };
+  if (html !== undefined) await write(session, html, renderAssessmentHtml(report));
+  const exitCode = EXIT_CODES[stateOf(report)];
+  return { data: report, text: (theme) => renderAssessment(report, theme, flags.all), exitCode };
 }
 
 /** Throws RECORDING_UNREADABLE. */
 async function readBaseline(path: string, judge: (recording: Recording) => Baseline): Promise<Baseline> {
   let recording: Recording;
   try {
-    const saved = parseJson(decodeText(await readFile(path)).text);
+    const saved = parseJson(requireShallowJson(await readUserText(path, FILE_LIMITS.record)));
     if (typeof saved !== 'object' || saved === null) throw new Error('it is not JSON');
     if (!('objects' in saved)) return checked(BASELINE, saved);
     recording = checked(RECORDING, saved);
@@ -163,10 +156,7 @@ function printRole({ io, options }: Session): number {
 async function requireOwnFile(option: string, path: string, mark: string): Promise<void> {
   await requireWritable(option, path);
   if (!(await stat(path).catch(() => undefined))?.isFile()) return;
-  const head = await readFile(path, 'latin1').then(
-    (text) => text.slice(0, 500),
-    () => 'unreadable',
-  );
+  const head = await readAsText(createReadStream(path, { end: 500 })).catch(() => 'unreadable');
   if (head === '' || head.includes(mark)) return;
   const hint = 'choose another path, or delete the file';
   throw new QuorateError('FILE_EXISTS', `${option}: ${path} exists and is not output of quorate assess`, { hint });

@@ -13,6 +13,7 @@ import { controlPlanes, etcdMachines, machinesOf } from '../../spec/types.ts';
 import { failureTolerance, quorum } from '../../spec/voters.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { DEFAULT_FILE } from '../options/global-options.ts';
+import { withDefaultSignals } from '../signals.ts';
 
 export const command: CommandDefinition = {
   kind: 'Validation',
@@ -35,7 +36,9 @@ export async function run(
   { args, options }: Invocation<{ readonly strict?: boolean }, [string | undefined]>,
 ): Promise<Result> {
   const file = args[0] ?? session.options.file ?? DEFAULT_FILE;
-  const { spec, warnings } = await loadSpec(file, { inspect: (draft) => checkNamedFiles(session.ctx, file, draft) });
+  const { spec, warnings } = await withDefaultSignals(() =>
+    loadSpec(file, { inspect: (draft) => checkNamedFiles(session.ctx, file, draft) }),
+  );
   const sources = await readHostFiles(spec);
   const voters = etcdMachines(spec).length;
   const data = {

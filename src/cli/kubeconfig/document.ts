@@ -1,7 +1,8 @@
-import { type Document, isMap, isScalar, isSeq, Pair, parseDocument, type YAMLMap, YAMLSeq } from 'yaml';
-import { QuorateError } from '../../core/errors.ts';
+import { type Document, isMap, isScalar, isSeq, Pair, type YAMLMap, YAMLSeq } from 'yaml';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
+import { readYamlDocument } from '../../core/formats/read-yaml.ts';
 import { quoteAmbiguousStrings, stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
-import { yamlProblem } from '../../core/formats/yaml-characters.ts';
 
 export interface KubeconfigEntry {
   readonly name: string;
@@ -26,10 +27,7 @@ export class KubeconfigDocument {
   constructor(stored: string, path: string) {
     this.#path = path;
     const text = stripTrailingDocumentMarker(stored);
-    const problem = yamlProblem(text);
-    if (problem !== undefined) throw this.#refusal(problem);
-    // All values are strings, so on, 007 and 1_000 stay as they are.
-    const document: Document = parseDocument(text, { schema: 'failsafe', uniqueKeys: false });
+    const document = this.#parse(text);
     this.#document = document;
     if (document.contents === null) document.contents = document.createNode({ apiVersion: 'v1', kind: 'Config' });
     if (!isMap(document.contents)) throw this.#refusal('it is not a map');
@@ -112,6 +110,15 @@ export class KubeconfigDocument {
     const node = this.#document.createNode(value);
     quoteAmbiguousStrings(node);
     return node;
+  }
+
+  #parse(text: string): Document {
+    try {
+      // All values are strings, so on, 007 and 1_000 stay as they are.
+      return readYamlDocument(text, FILE_LIMITS.small, { schema: 'failsafe', merge: false });
+    } catch (error) {
+      throw this.#refusal(messageOf(error));
+    }
   }
 
   #refusal(why: string): QuorateError {

@@ -1,12 +1,13 @@
 // Adds a cluster to the user's own kubeconfig, and removes it.
-import { mkdir, open, readFile, rm } from 'node:fs/promises';
+
+import { mkdir, open, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parse } from 'yaml';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { replaceUserFile } from '../../core/files/atomic-file.ts';
-import { decodeText, readUserText } from '../../core/files/user-text.ts';
+import { readUserFile, readUserText } from '../../core/files/user-file.ts';
 import { scaled } from '../../core/time/time-factor.ts';
 import { contextName } from '../../pki/kubeconfig.ts';
 import { KubeconfigDocument, SECTIONS } from './document.ts';
@@ -53,8 +54,8 @@ export async function mergeKubeconfig(path: string, text: string): Promise<Merge
 export async function removeFromKubeconfig(path: string, clusterName: string): Promise<boolean> {
   const name = contextName(clusterName);
   // A file that does not mention the cluster is not parsed, so it need not be a valid kubeconfig.
-  const bytes = await readFile(path).catch(() => Buffer.alloc(0));
-  if (!decodeText(bytes).text.includes(name)) return false;
+  const bytes = await readUserFile(path).catch(() => Buffer.alloc(0));
+  if (!bytes.includes(name)) return false;
   const isOurs = (entry: string) => entry === name || entry.endsWith(`@${name}`);
   let isChanged = false;
   await edit(path, (file) => {
@@ -73,7 +74,7 @@ async function edit(path: string, change: (file: KubeconfigDocument) => boolean)
     if (!change(file)) return undefined;
     const text = file.toString();
     const previous = old === '' || old === text ? undefined : `${path}.before-quorate`;
-    if (previous !== undefined) await replaceUserFile(previous, await readFile(path), 0o600);
+    if (previous !== undefined) await replaceUserFile(previous, await readUserFile(path), 0o600);
     await replaceUserFile(path, text, 0o600);
     return previous;
   });
@@ -82,7 +83,7 @@ async function edit(path: string, change: (file: KubeconfigDocument) => boolean)
 /** Empty when there is no file. An unreadable file must not be replaced. */
 async function readIfThere(path: string): Promise<string> {
   try {
-    return await readUserText(path, (text) => text);
+    return await readUserText(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
     throw new QuorateError('KUBE_FAILED', `${path} cannot be read: ${messageOf(error)}`, {

@@ -1,11 +1,12 @@
 // A client for a context of the user's own kubeconfig.
-import { readFile } from 'node:fs/promises';
+
 import { resolve } from 'node:path';
 import tls from 'node:tls';
 import { createKubeClient, type KubeClient } from '../../cluster/kube/client.ts';
 import type { ApiTarget, Credentials } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { readUserText } from '../../core/files/user-file.ts';
 import { proxyFor, proxyPasswords } from '../../core/network/proxy.ts';
 import { trustedCas } from '../../core/network/tls.ts';
 import { fromBase64 } from '../../core/text.ts';
@@ -110,7 +111,7 @@ async function dataOrFile(
 ): Promise<string | undefined> {
   if (data) return fromBase64(data);
   if (!file) return undefined;
-  return readFile(resolve(directory, file), 'utf8').catch((error: unknown) => {
+  return readUserText(resolve(directory, file)).catch((error: unknown) => {
     throw invalidKubeconfig(`cannot read a file that the kubeconfig names for ${name}: ${messageOf(error)}`);
   });
 }

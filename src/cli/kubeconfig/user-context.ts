@@ -1,13 +1,14 @@
 // Finds a context in the user's own kubeconfig files, by kubectl's rules (kubernetes.io, "Merging kubeconfig files").
+
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { parse } from 'yaml';
 import * as z from 'zod';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
 import { expandHome } from '../../core/files/paths.ts';
-import { readUserText } from '../../core/files/user-text.ts';
+import { readUserText } from '../../core/files/user-file.ts';
+import { ALL_ALIASES, readYamlDocument } from '../../core/formats/read-yaml.ts';
 import { stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
-import { withoutComments, yamlProblem } from '../../core/formats/yaml-characters.ts';
 import type { Io } from '../io.ts';
 
 export interface ContextFlags {
@@ -75,7 +76,7 @@ export async function readKubeconfigs(paths: readonly string[]): Promise<Kubecon
   const files: KubeconfigFile[] = [];
   for (const path of paths) {
     try {
-      files.push({ ...parseKubeconfig(stripTrailingDocumentMarker(await readUserText(path, withoutComments))), path });
+      files.push({ ...parseKubeconfig(stripTrailingDocumentMarker(await readUserText(path))), path });
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') continue;
       throw invalidKubeconfig(`cannot read the kubeconfig ${path}: ${messageOf(error)}`);
@@ -86,9 +87,7 @@ export async function readKubeconfigs(paths: readonly string[]): Promise<Kubecon
 
 /** Errors never quote the text, which holds credentials. */
 function parseKubeconfig(yaml: string): z.infer<typeof FILE> {
-  const problem = yamlProblem(yaml);
-  if (problem !== undefined) throw new Error(problem);
-  const result = FILE.safeParse(parse(yaml, { uniqueKeys: false, merge: true, logLevel: 'error' }) ?? {});
+  const result = FILE.safeParse(readYamlDocument(yaml, FILE_LIMITS.small).toJS(ALL_ALIASES) ?? {});
   if (result.success) return result.data;
   const field = result.error.issues[0]?.path.join('.');
   throw new Error(field && field !== 'kind' ? `${field} is missing or has the wrong type` : 'it is not a kubeconfig');

@@ -1,5 +1,5 @@
 // Chooses the cluster that `quorate assess` is about, and records it.
-import { readFile } from 'node:fs/promises';
+
 import { isIP } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { itemsOf, withAddresses, withNodes } from '../../assess/collect/evidence.ts';
@@ -11,8 +11,7 @@ import { openFleet } from '../../change/open/open-fleet.ts';
 import { httpStatus } from '../../cluster/kube/client.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { decodeText } from '../../core/files/user-text.ts';
+import { amended, hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { shellJoin } from '../../core/text.ts';
 import { readClusterRecord } from '../../machines/local/index.ts';
@@ -30,8 +29,10 @@ import {
   readKubeconfigs,
   type UserContext,
 } from '../kubeconfig/user-context.ts';
+import { mayBeClusterFile } from '../options/cluster-file.ts';
 import { DEFAULT_FILE } from '../options/global-options.ts';
 import type { Session } from '../session.ts';
+import { withDefaultSignals } from '../signals.ts';
 
 export interface SourceFlags extends ContextFlags {
   readonly from?: readonly string[];
@@ -57,8 +58,10 @@ export async function record(session: Session, flags: SourceFlags): Promise<Reco
     const hint = other === 'from' ? 'name only one of them' : `leave out --${other}: cluster.yaml has the credentials`;
     throw new QuorateError('USAGE', `--${other} cannot be used with ${options.file ? '-f' : '--cluster'}`, { hint });
   }
-  if (flags.from) return { recording: await readRecording(ctx, flags.from, io.stdin), kubectl: ['kubectl'] };
-  if (isNamed || (other === undefined && (await hasOwnFile()))) return ownCluster(session);
+  const { from } = flags;
+  if (from)
+    return { recording: await withDefaultSignals(() => readRecording(ctx, from, io.stdin)), kubectl: ['kubectl'] };
+  if (isNamed || (other === undefined && (await mayBeClusterFile(DEFAULT_FILE)))) return ownCluster(session);
   const paths = kubeconfigPaths(flags, io.env);
   const files = await readKubeconfigs(paths);
   if (files.length > 0) return userCluster(session, chooseContext(files, flags.context), flags);
@@ -68,13 +71,12 @@ export async function record(session: Session, flags: SourceFlags): Promise<Reco
   throw invalidKubeconfig(`no kubeconfig at ${paths.join(', ')}`, hint);
 }
 
-/** eksctl, kOps and Cluster API also call their file cluster.yaml. */
-async function hasOwnFile(): Promise<boolean> {
-  return decodeText(await readFile(DEFAULT_FILE).catch(() => Buffer.alloc(0))).text.includes('quorate/v1');
-}
-
 async function ownCluster({ ctx, options, spec: readSpec }: Session): Promise<Recorded> {
-  const spec = await readSpec();
+  const spec = await readSpec().catch((error: unknown) => {
+    if (!hasCode(error, 'SPEC_INVALID') || options.file === undefined) throw error;
+    const from = shellJoin(['quorate', 'assess', '--from', options.file]);
+    throw amended(error, { hint: `-f names a cluster.yaml; for a recording or the output of kubectl, run: ${from}` });
+  });
   const fleet = openFleet(ctx, spec);
   const recording = await withProgress(ctx, spec.name, async (progress) => {
     const observed = await observe(ctx, fleet, { parts: ['etcd'] });

@@ -1,6 +1,7 @@
-import { lstat, readdir, readFile } from 'node:fs/promises';
+import { lstat, readdir } from 'node:fs/promises';
 import { QuorateError } from '../../core/errors.ts';
-import { decodeText } from '../../core/files/user-text.ts';
+import { FILE_LIMITS, RefusedFile } from '../../core/files/limits.ts';
+import { readUserText } from '../../core/files/user-file.ts';
 import { listLocalClusters, readClusterRecord } from '../../machines/local/index.ts';
 import type { InitOptions } from '../../spec/init.ts';
 import type { LoadedSpec, ParseOptions } from '../../spec/load.ts';
@@ -82,11 +83,19 @@ function exists(path: string): Promise<boolean> {
 /** cluster.yml, cluster.yaml.txt and the like. */
 async function misnamedFiles(): Promise<LoadedSpec['warnings']> {
   const names = (await readdir('.').catch(() => [])).filter((name) => /^cluster\.ya?ml(?:\.txt)?$/i.test(name));
-  const texts = await Promise.all(names.map((name) => readFile(name).catch(() => Buffer.alloc(0))));
-  const ours = names.filter((_, index) => decodeText(texts[index] ?? Buffer.alloc(0)).text.includes('quorate/v1'));
+  const isOurs = await Promise.all(names.map(mayBeClusterFile));
+  const ours = names.filter((_, index) => isOurs[index]);
   return ours.map((name) => ({
     ...({ kind: 'warning', path: name, line: 1, column: 1, length: 1 } as const),
     message: `ignored, because its name is not ${DEFAULT_FILE}; using the built-in demo`,
     fix: `rename it, or pass -f ${name}`,
   }));
+}
+
+/** eksctl, kOps and Cluster API also call their file cluster.yaml. A refused file counts, so that it is reported. */
+export function mayBeClusterFile(path: string): Promise<boolean> {
+  return readUserText(path, FILE_LIMITS.cluster).then(
+    (text) => text.includes('quorate/v1'),
+    (error: unknown) => error instanceof RefusedFile,
+  );
 }

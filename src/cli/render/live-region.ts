@@ -1,3 +1,4 @@
+import { ownSequences } from '../../core/terminal/escape.ts';
 import type { OutStream } from '../io.ts';
 
 const HIDE_CURSOR = '\u001b[?25l';
@@ -16,13 +17,13 @@ export interface LiveRegion {
 /** The last lines of a terminal, redrawn in place. Each change is one write, so nothing flickers. */
 export function makeLiveRegion(out: OutStream): LiveRegion {
   let drawn: readonly string[] = [];
-  const rewind = () => (drawn.length === 0 ? '' : `\u001b[${drawn.length}A\r${CLEAR_BELOW}`);
+  const rewind = () => (drawn.length === 0 ? '' : ownSequences(`\u001b[${drawn.length}A\r${CLEAR_BELOW}`));
   const body = (lines: readonly string[]) => lines.map((line) => `${line}\n`).join('');
   return {
     draw(lines) {
       if (lines.length === 0 && drawn.length === 0) return;
       out.write(
-        `${drawn.length === 0 ? HIDE_CURSOR : ''}${rewind()}${body(lines)}${lines.length === 0 ? SHOW_CURSOR : ''}`,
+        `${drawn.length === 0 ? ownSequences(HIDE_CURSOR) : ''}${rewind()}${body(lines)}${lines.length === 0 ? ownSequences(SHOW_CURSOR) : ''}`,
       );
       drawn = lines;
     },
@@ -30,7 +31,7 @@ export function makeLiveRegion(out: OutStream): LiveRegion {
       out.write(`${rewind()}${text.endsWith('\n') ? text : `${text}\n`}${body(drawn)}`);
     },
     clear() {
-      if (drawn.length > 0) out.write(`${rewind()}${SHOW_CURSOR}`);
+      if (drawn.length > 0) out.write(`${rewind()}${ownSequences(SHOW_CURSOR)}`);
       drawn = [];
     },
   };

@@ -1,6 +1,7 @@
 // The CAs that spec.pki names, on the operator's host. Only a new cluster and the start of a rotation need them.
-import { readFile } from 'node:fs/promises';
+
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { readUserFile } from '../../core/files/user-file.ts';
 import type { Ca } from '../../pki/certificate.ts';
 import { acceptCa, refuseSharedCas } from '../../pki/company/check.ts';
 import { certificatesOfFile, type GivenFile } from '../../pki/company/files.ts';
@@ -29,7 +30,7 @@ export async function readNamedCas(spec: ClusterSpec, nowMs = Date.now()): Promi
 async function read(spec: ClusterSpec, name: CaName, file: string): Promise<GivenFile> {
   const path = entryPath(spec, file);
   try {
-    return { path, bytes: await readFile(path) };
+    return { path, bytes: await readUserFile(path) };
   } catch (cause) {
     const field = `spec.pki.${CA_FIELDS[name]}`;
     throw new QuorateError('CREDENTIALS_UNREADABLE', `cannot read a file of ${field}: ${messageOf(cause)}`, {

@@ -1,10 +1,13 @@
 // The operator's alertmanager.yml on this host.
+
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { visit } from 'yaml';
 import { messageOf } from '../../core/errors.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
 import { expandHome } from '../../core/files/paths.ts';
-import { decodeText, requireValidText } from '../../core/files/user-text.ts';
-import { findInvisiblePadding, withoutComments, yamlProblem } from '../../core/formats/yaml-characters.ts';
+import { decodeText, readUserFile, withUnixLines } from '../../core/files/user-file.ts';
+import { readYamlDocument } from '../../core/formats/read-yaml.ts';
+import { invisibleCharacterIn } from '../../core/text.ts';
 
 /** The file as it is passed on to Alertmanager. */
 export interface AlertmanagerFile {
@@ -15,16 +18,30 @@ export interface AlertmanagerFile {
   readonly problem?: string;
 }
 
-/** Reads UTF-8 and UTF-16. Throws what readFile throws. */
+/** Throws what readUserFile throws. */
 export async function readAlertmanagerFile(path: string): Promise<AlertmanagerFile> {
-  const { text } = decodeText(await readFile(expandHome(path)));
-  const sha256 = createHash('sha256').update(text).digest('hex');
+  const bytes = await readUserFile(expandHome(path));
+  let stored = bytes.toString();
+  let problem: string | undefined;
   try {
-    const readable = requireValidText(text, withoutComments);
-    const isEmpty = withoutComments(readable).trim() === '';
-    const problem = isEmpty ? 'it is empty' : (yamlProblem(readable) ?? findInvisiblePadding(readable));
-    return { text: readable, sha256, problem };
+    stored = decodeText(bytes, expandHome(path));
+    problem = problemOf(withUnixLines(stored));
   } catch (error) {
-    return { text, sha256, problem: messageOf(error) };
+    problem = messageOf(error);
   }
+  return { text: withUnixLines(stored), sha256: createHash('sha256').update(stored).digest('hex'), problem };
+}
+
+function problemOf(text: string): string | undefined {
+  const { contents } = readYamlDocument(text, FILE_LIMITS.small);
+  if (contents === null) return 'it is empty';
+  let problem: string | undefined;
+  // Indentation from a web page is valid YAML, and becomes part of the key.
+  visit(contents, {
+    Scalar: (_key, { source = '', type, range }) => {
+      const found = type === 'PLAIN' && invisibleCharacterIn(source.slice(0, 1) + source.slice(-1));
+      if (found) problem ??= `line ${text.slice(0, range?.[0]).split('\n').length} has ${found}: delete it`;
+    },
+  });
+  return problem;
 }

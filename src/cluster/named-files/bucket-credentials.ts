@@ -1,11 +1,10 @@
 // Reads the operator's files for a bucket: credentials in any common format, and a private CA certificate.
 
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import type { Context } from '../../core/context.ts';
-import { hasCode, QuorateError } from '../../core/errors.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { expandHome } from '../../core/files/paths.ts';
-import { readUserText } from '../../core/files/user-text.ts';
+import { readUserFile, readUserText } from '../../core/files/user-file.ts';
 import { readCertificates } from '../../core/formats/pem.ts';
 import type { S3Spec } from '../../spec/types.ts';
 import type { Observation, OperatorFile } from '../observed.ts';
@@ -103,13 +102,13 @@ function withoutKeys(path: string, found: Values): QuorateError {
 /** The store's CA bundle as PEM; undefined if cluster.yaml sets no caFile. Throws CREDENTIALS_UNREADABLE. */
 export async function readCa({ caFile: path }: S3Spec): Promise<string | undefined> {
   if (path === undefined) return undefined;
-  const bytes = await readFile(expandHome(path)).catch((error: unknown) => {
+  const bytes = await readUserFile(expandHome(path)).catch((error: unknown) => {
     throw unreadable(path, error, 'caFile');
   });
   try {
-    return readCertificates(bytes);
+    return readCertificates(bytes, expandHome(path));
   } catch (cause) {
-    throw new QuorateError('CREDENTIALS_UNREADABLE', `${path} contains no certificate`, {
+    throw new QuorateError('CREDENTIALS_UNREADABLE', messageOf(cause), {
       hint: "set caFile to the store's CA certificate, in PEM format",
       data: { file: path },
       cause,

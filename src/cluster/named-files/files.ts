@@ -1,10 +1,13 @@
 // The files on this host that an entry of spec.addons names.
+
 import { createHash } from 'node:crypto';
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../core/errors.ts';
 import { exists } from '../../core/files/file.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
 import { expandHome } from '../../core/files/paths.ts';
+import { readUserFile } from '../../core/files/user-file.ts';
 import { writeYaml } from '../../core/formats/yaml.ts';
 import { type AddonEntry, namespaceOf, remoteChartOf } from '../../spec/settings/charts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -46,7 +49,7 @@ export async function readEntryFiles(spec: Pick<ClusterSpec, 'file'>, entry: Add
     for (const root of written.map((path) => entryPath(spec, path))) {
       for (const name of await list(root).catch(unreadable(root))) {
         const path = join(root, name);
-        const content = await readFile(path).catch(unreadable(path));
+        const content = await readUserFile(path, FILE_LIMITS.addon).catch(unreadable(path));
         hash.update(`${name}\0${content.length}\0`).update(content);
         files.push({ path, content });
       }

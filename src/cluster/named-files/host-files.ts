@@ -1,8 +1,11 @@
 // The contents of spec.hostFiles on the operator's host.
+
 import { createHash } from 'node:crypto';
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { messageOf } from '../../core/errors.ts';
-import { type HostFile, MAX_HOST_FILE_MIB } from '../../spec/settings/host-settings.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
+import { readUserFile } from '../../core/files/user-file.ts';
+import type { HostFile } from '../../spec/settings/host-settings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { entryPath } from './files.ts';
 
@@ -26,8 +29,7 @@ export async function readHostFileSource(path: string): Promise<HostFileContent>
   try {
     const info = await stat(path);
     if (!info.isFile()) return { problem: `${path} is not a regular file` };
-    if (info.size > MAX_HOST_FILE_MIB * 2 ** 20) return { problem: `${path} is larger than ${MAX_HOST_FILE_MIB} MiB` };
-    return withDigest(await readFile(path));
+    return withDigest(await readUserFile(path, FILE_LIMITS.hostFile));
   } catch (error) {
     const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : messageOf(error);
     return { problem: `cannot read ${path}: ${why}` };

@@ -15,6 +15,8 @@ const NUMBERS = [
 export function needsQuotes(text: string): boolean {
   // Readers ignore underscores in numbers.
   const digits = text.replaceAll('_', '');
+  // The output filter escapes these characters, which YAML understands only in double quotes.
+  if (/[\u202a-\u202e\u2066-\u2069]/.test(text)) return true;
   return WORDS.test(text) || NUMBERS.some((pattern) => pattern.test(digits));
 }
 
@@ -48,9 +50,17 @@ export function writeYaml(value: unknown, { sortKeys = false, flow = false, flow
   return document.toString({ lineWidth: 0, collectionStyle: flow ? 'flow' : 'any' });
 }
 
-/** Removes a trailing document marker that no document follows. */
+/** Removes trailing document markers that no document follows, and the comments after them. */
 export function stripTrailingDocumentMarker(yaml: string): string {
-  return yaml.replace(/\n---\s*$/, '\n');
+  let end = yaml.length;
+  for (let lineEnd = end; lineEnd > 0; ) {
+    const start = yaml.lastIndexOf('\n', lineEnd - 1) + 1;
+    const line = yaml.slice(start, lineEnd).trimEnd();
+    if (start > 0 && /^---(?:\s+#|$)/.test(line)) end = start;
+    else if (!/^\s*(?:#|$)|^\.\.\.$/.test(line)) break;
+    lineEnd = start - 1;
+  }
+  return yaml.slice(0, end);
 }
 
 /** Quotes the strings and keys below a node that need quotes. For nodes that are added to a user's document. */

@@ -1,8 +1,9 @@
 // Whom quorate's TLS clients trust: the same CAs as kubectl and other Go programs.
-import { readdirSync, readFileSync } from 'node:fs';
+
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import tls from 'node:tls';
-import { decodeText } from '../files/user-text.ts';
+import { readUserFileSync } from '../files/user-file.ts';
 
 /** Of Debian, Red Hat, SUSE, and Alpine and macOS. A company adds its CA here. */
 const SYSTEM_BUNDLES = [
@@ -25,7 +26,12 @@ export function clientContext({ ca, cert, key }: Partial<Record<'ca' | 'cert' | 
 
 /** The CAs of Node, the system and the user: Node's list alone would reject what curl and go accept. */
 export function trustedCas(env: NodeJS.ProcessEnv): string {
-  const read = (path: string): string[] => ifReadable(() => [decodeText(readFileSync(path)).text]);
+  const read = (path: string): string[] =>
+    ifReadable(() => [
+      readUserFileSync(path)
+        .toString()
+        .replace(/^\uFEFF/, ''),
+    ]);
   const [system = ''] = (env.SSL_CERT_FILE ? [env.SSL_CERT_FILE] : SYSTEM_BUNDLES).flatMap(read);
   const inDirectories = (env.SSL_CERT_DIR?.split(':') ?? []).flatMap((directory) =>
     ifReadable(() => readdirSync(directory)).flatMap((name) => read(join(directory, name))),

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters, styleText } from 'node:util';
+import { ownSequences } from './escape.ts';
 
 /** Latin letters, and the punctuation and glyphs of quorate's own output. */
 const ONE_COLUMN_EACH = /^[ -~¡-¬®-ſ–—‘’“”•…→≤≥─-▟▼●○✓✗⠀-⣿]*$/;
@@ -9,8 +10,11 @@ const STYLES = ['bold', 'dim', 'red', 'green', 'yellow', 'cyan'] as const;
 export type Style = Readonly<Record<(typeof STYLES)[number], (text: string) => string>>;
 
 export function makeStyle(isEnabled: boolean): Style {
-  const paint = (name: (typeof STYLES)[number]) => (text: string) =>
-    isEnabled && text !== '' ? styleText(name, text, { validateStream: false }) : text;
+  const paint = (name: (typeof STYLES)[number]) => (text: string) => {
+    if (!isEnabled || text === '') return text;
+    const [open, close] = ownSequences(styleText(name, ' ', { validateStream: false })).split(' ');
+    return `${open}${text}${close}`;
+  };
   return Object.fromEntries(STYLES.map((name) => [name, paint(name)])) as Style;
 }
 

@@ -1,6 +1,6 @@
 // The fields of cluster.yaml that name a file on the operator's host, each with the reader that other commands use.
+
 import { constants } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { namedCredentials } from '../../artifacts/download/node-access.ts';
 import { readAuthFile } from '../../artifacts/download/registry-access.ts';
 import { checkEntryFile } from '../../charts/content.ts';
@@ -10,9 +10,12 @@ import { readAlertmanagerFile } from '../../cluster/named-files/alertmanager-con
 import { readCredentials } from '../../cluster/named-files/bucket-credentials.ts';
 import { readHostFileSource } from '../../cluster/named-files/host-files.ts';
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { exists } from '../../core/files/file.ts';
 import { readPasswordFile } from '../../core/files/password-file.ts';
+import { readUserFile } from '../../core/files/user-file.ts';
 import { readCertificates } from '../../core/formats/pem.ts';
+import { shellQuote } from '../../core/text.ts';
 import type { SpecPath } from '../../spec/problem.ts';
 import { registries } from '../../spec/schema/registries.ts';
 import type { Fields } from '../../spec/yaml/values.ts';
@@ -35,12 +38,7 @@ const beside = (read?: FileField['read']): FileField => ({ from: 'cluster.yaml',
 const here = (read?: FileField['read']): FileField => ({ from: 'working directory', read });
 
 async function readCa(path: string): Promise<void> {
-  const bytes = await readFile(path);
-  try {
-    readCertificates(bytes);
-  } catch {
-    throw new Error(`${path} has no certificate`);
-  }
+  readCertificates(await readUserFile(path), path);
 }
 
 const readAuth = (credentialsFile: string) => readAuthFile(credentialsFile, {});
@@ -60,6 +58,11 @@ async function readAlertmanager(path: string): Promise<void> {
 async function readSource(path: string): Promise<void> {
   const content = await readHostFileSource(path);
   if ('problem' in content) throw new Error(content.problem);
+  // The kernel takes a carriage return for part of the interpreter's name, and needs #! as the first two bytes.
+  if (!/^(?:\uFEFF#!|#![^\n]*\r)/.test(Buffer.from(content.bytes.subarray(0, 256)).toString())) return;
+  const message = `${path} is a script with Windows line ends or a byte order mark, so Linux cannot run it`;
+  const hint = `run: perl -pi -e 's/^\\xEF\\xBB\\xBF//; s/\\r\\n?/\\n/g' ${shellQuote(path)}`;
+  throw new QuorateError('SPEC_INVALID', message, { hint });
 }
 
 async function requireExecutable(path: string): Promise<void> {

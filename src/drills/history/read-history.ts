@@ -1,6 +1,8 @@
 // Reads histories. An invalid line is an error: a partial history proves nothing.
-import { readFile } from 'node:fs/promises';
+
 import { QuorateError } from '../../core/errors.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
+import { readUserFile } from '../../core/files/user-file.ts';
 import { firstLine, parseJson } from '../../core/text.ts';
 import { type History, type HistoryRecord, leaseOf, type OperationRecord, RECORD_SCHEMA } from './history.ts';
 
@@ -8,10 +10,12 @@ const invalid = (text: string, cause?: unknown) => new QuorateError('DRILL_HISTO
 
 /** Throws DRILL_HISTORY_INVALID. */
 export async function readHistory(path: string): Promise<History> {
-  const text = await readFile(path, 'utf8').catch((cause: NodeJS.ErrnoException) => {
-    const why = cause.code === 'ENOENT' ? 'does not exist' : `cannot be read: ${cause.code ?? cause.message}`;
-    throw invalid(`${path} ${why}`, cause);
-  });
+  const text = await readUserFile(path, FILE_LIMITS.record)
+    .then(String)
+    .catch((cause: NodeJS.ErrnoException) => {
+      const why = cause.code === 'ENOENT' ? 'does not exist' : `cannot be read: ${cause.code ?? cause.message}`;
+      throw invalid(`${path} ${why}`, cause);
+    });
   return parseHistory(text, path);
 }
 

@@ -1,7 +1,8 @@
 // Reads certificates and keys as PKI teams hand them over, and names the command that converts any other form.
+
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { QuorateError } from '../../core/errors.ts';
-import { decodeText } from '../../core/files/user-text.ts';
+import { encodingProblem } from '../../core/formats/pem.ts';
 import { shellQuote } from '../../core/text.ts';
 
 export interface GivenFile {
@@ -31,7 +32,7 @@ export function certificatesOfFile(file: GivenFile): readonly string[] {
   // AD CS also labels PKCS#7 as CERTIFICATE.
   if (blocks.some(({ der }) => begins(der, SIGNED_DATA))) throw convert(path, 'is PKCS#7', 'pkcs7 -print_certs');
   const certificates = blocks.filter(({ label }) => label.endsWith('CERTIFICATE'));
-  if (certificates.length === 0) throw lacks(path, 'certificate', blocks);
+  if (certificates.length === 0) throw lacks(file, 'certificate', blocks);
   const pems = certificates.map(({ der }, index) => {
     try {
       return new X509Certificate(der).toString();
@@ -55,7 +56,7 @@ export function keyOfFile(file: GivenFile): KeyObject {
   const blocks = blocksOf(file);
   if (blocks.some(({ isEncrypted }) => isEncrypted)) throw convert(path, 'has an encrypted key', 'pkey');
   const [key, ...others] = blocks.filter(({ label }) => label in KEY_TYPES);
-  if (key === undefined) throw lacks(path, 'private key', blocks);
+  if (key === undefined) throw lacks(file, 'private key', blocks);
   if (others.length > 0) throw refusal(`${path} has several private keys`, "keep only the key of this cluster's CA");
   try {
     return createPrivateKey({ key: key.der, format: 'der', type: KEY_TYPES[key.label] });
@@ -66,7 +67,7 @@ export function keyOfFile(file: GivenFile): KeyObject {
 
 function blocksOf({ path, bytes }: GivenFile): readonly Block[] {
   // Vault and cfssl print PEM inside JSON.
-  const text = decodeText(bytes).text.replace(/\\[rn]/g, '\n');
+  const text = bytes.toString('latin1').replace(/\\[rn]/g, '\n');
   const found = [...text.matchAll(/-----BEGIN ([A-Z0-9 #]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g)];
   const marks = text.match(/-----(BEGIN|END) /g) ?? [];
   if (marks.length !== 2 * found.length) throw damaged(path, 'a PEM block');
@@ -90,12 +91,15 @@ function convert(path: string, problem: string, command: string, more = ''): Quo
   );
 }
 
-function lacks(path: string, what: string, blocks: readonly Block[]): QuorateError {
+function lacks({ path, bytes }: GivenFile, what: string, blocks: readonly Block[]): QuorateError {
   const labels = [...new Set(blocks.map(({ label }) => label))];
   const hint = labels.some((label) => label.endsWith('REQUEST'))
     ? 'have your CA sign this request, and name the certificate that it issues'
     : "certFile names the CA's certificate and its chain, and keyFile its private key";
-  return refusal(`${path} has no ${what} in PEM form${labels.length === 0 ? '' : `, only ${labels.join(', ')}`}`, hint);
+  return refusal(
+    `${path} has no ${what} in PEM form${labels.length === 0 ? encodingProblem(bytes, path) : `, only ${labels.join(', ')}`}`,
+    hint,
+  );
 }
 
 const damaged = (path: string, what: string): QuorateError =>

@@ -4,6 +4,7 @@ import { cidrContains, formatCidr, formatIPv4, parseIPv4 } from '../network/cidr
 import { PORTS_IN_USE } from '../network/ports.ts';
 import { invalid, type SpecFinding } from '../problem.ts';
 import { hasIPv6 } from '../syntax.ts';
+import { sshHostProblem } from './hosts/ssh-hosts.ts';
 import { isHostName } from './names.ts';
 import { containingNetwork } from './networks.ts';
 import { hasNoBalancer } from './no-balancer.ts';
@@ -119,9 +120,12 @@ function* missingAddress(view: SpecView, machine: CheckedMachine): Iterable<Spec
   const { driver, path, title, role } = machine;
   if (driver === 'ssh' && typeof machine.draft.ssh?.host === 'string') {
     const { host } = machine.draft.ssh;
-    const kind = hasIPv6(host) ? 'an IPv6 address' : 'a name';
-    const message = `${title} has no address, and its ssh.host "${host}" is ${kind}`;
-    yield invalid(path, message, 'add the IPv4 address for the other machines, for example: address: 192.0.2.12');
+    const problem = sshHostProblem(host);
+    const what = problem?.what ?? (hasIPv6(host) ? 'is an IPv6 address' : 'is a name');
+    const message = `${title} has no address, and its ssh.host "${host}" ${what}`;
+    if (problem === undefined)
+      yield invalid(path, message, 'add address, with the IPv4 address for the other machines');
+    else yield invalid([...path, 'ssh', 'host'], message, problem.fix);
   } else if (driver !== undefined && driver !== 'ssh' && role !== undefined && view.machineNetwork !== undefined) {
     const message = `${formatCidr(view.machineNetwork)} has no free address for ${title}`;
     yield invalid(path, message, 'remove machines, or write an address: some below .11 are free');

@@ -28,7 +28,7 @@ function* checkAddresses({ spec: { services } }: SpecView): Iterable<SpecFinding
     const number = parseIPv4(address);
     if (number === undefined) {
       const why = hasIPv6(address) ? "IPv6, which MetalLB's native BGP does not support" : 'not an IPv4 address';
-      yield invalid(path, `"${address}" is ${why}`, "write the router's address, for example: 192.0.2.1");
+      yield invalid(path, `"${address}" is ${why}`, "write the router's IPv4 address");
     } else if (addresses.indexOf(address) < index) {
       yield invalid(path, `peer ${address} is listed twice`, 'list all its zones in one entry');
     } else if (pool.some(({ first, last }) => first <= number && number <= last)) {

@@ -29,7 +29,7 @@ function* checkInstance({ draft, path, title }: CheckedMachine): Iterable<SpecFi
   const zone = INSTANCE.exec(draft.providerID)?.[1];
   if (zone === undefined) {
     const message = `providerID "${draft.providerID}" of ${title} is not the ID of an AWS instance`;
-    yield invalid([...path, 'providerID'], message, 'write, for example: aws:///eu-central-1a/i-0123456789abcdef0');
+    yield invalid([...path, 'providerID'], message, 'write it as aws:///ZONE/INSTANCE-ID');
   } else if (draft.zone !== zone) {
     const message = `the instance of ${title} is in ${zone}, and volumes are found by the zone of the node`;
     yield invalid([...path, 'zone'], message, `write: zone: ${zone}`);

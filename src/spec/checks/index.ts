@@ -13,6 +13,7 @@ import { checkDualStack, withoutIPv6 } from './dual-stack.ts';
 import { checkFencing } from './fencing.ts';
 import { checkHostPackages } from './hosts/host-packages.ts';
 import { checkHostSettings } from './hosts/host-settings.ts';
+import { checkSshHosts } from './hosts/ssh-hosts.ts';
 import { checkDrivers, checkLabelsAndTaints, checkResources } from './machines.ts';
 import { checkDnsNames, checkNames } from './names.ts';
 import { checkNetworks, checkPodSubnet, checkServiceSubnet } from './networks.ts';
@@ -56,6 +57,7 @@ const CHECKS: readonly Check[] = [
   checkZones,
   checkLoadBalancers,
   checkDrivers,
+  checkSshHosts,
   checkAddresses,
   checkCloud,
   checkLabelsAndTaints,
@@ -74,7 +76,7 @@ const CHECKS: readonly Check[] = [
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */
 export function checkSemantics(draft: ClusterDraft, today?: string, omitted?: Fields): readonly SpecFinding[] {
   const view = viewOf(draft, today, omitted);
-  if (view.spec.adopted !== undefined) return checkAdopted(view);
+  if (view.spec.adopted !== undefined) return [...checkAdopted(view), ...checkSshHosts(view)];
   const ipv4 = withoutIPv6(view);
   return [
     ...CHECKS.flatMap((check) => [...check(ipv4)]),

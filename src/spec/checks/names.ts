@@ -58,7 +58,7 @@ export function* checkDnsNames({ spec, endpoint }: SpecView): Iterable<SpecFindi
       `"${name}" in spec.certSANs is neither a DNS name in lower case nor an IP address`,
       isCertSAN(bareHost(name))
         ? `write: ${bareHost(name)}`
-        : 'write for example api.example.com or 192.0.2.10, without scheme and port',
+        : 'write a DNS name or an IP address, without scheme and port',
     );
   }
   const domain = spec.networking?.dnsDomain;
@@ -66,7 +66,7 @@ export function* checkDnsNames({ spec, endpoint }: SpecView): Iterable<SpecFindi
     const message = `spec.networking.dnsDomain "${domain}" is not a DNS name in lower case`;
     const meant = isSubdomain(bareHost(domain))
       ? `: dnsDomain: ${bareHost(domain)}`
-      : ', for example: dnsDomain: cluster.local';
+      : ' words of lower-case letters, digits and -, with dots between them';
     yield invalid(['spec', 'networking', 'dnsDomain'], message, `write${meant}`);
   }
   if (endpoint === undefined || parseIPv4(endpoint.host) !== undefined) return;
@@ -75,7 +75,7 @@ export function* checkDnsNames({ spec, endpoint }: SpecView): Iterable<SpecFindi
     const meant = bareHost(endpoint.host);
     const fix = isHostName(meant)
       ? `write: controlPlaneEndpoint: ${spec.controlPlaneEndpoint?.replace(endpoint.host, meant)}`
-      : 'write, for example: controlPlaneEndpoint: 10.87.0.10:6443';
+      : 'write an IPv4 address or a DNS name, with :PORT unless the port is 6443';
     yield invalid(ENDPOINT_FIELD, message, fix);
   }
 }

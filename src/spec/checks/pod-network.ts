@@ -35,7 +35,7 @@ export function* checkAllowedSources({ spec }: SpecView): Iterable<SpecFinding> 
     if (typeof written !== 'string') continue;
     const meant = networkOf(written);
     if (meant === written) continue;
-    const fix = meant === undefined ? 'write, for example: 192.0.2.0/24' : `write: ${meant}`;
+    const fix = meant === undefined ? 'write a network as ADDRESS/LENGTH' : `write: ${meant}`;
     yield invalid(
       ['spec', 'networking', 'allowedSources', index],
       `"${written}" is not the address of a network with its prefix length`,

@@ -15,7 +15,7 @@ export function* checkRegistries({ spec }: SpecView): Iterable<SpecFinding> {
   for (const [index, name] of (credentialsFor ?? []).entries()) {
     if (typeof name !== 'string' || (name === registryOf(name) && REGISTRY.test(name))) continue;
     const meant = REGISTRY.test(registryOf(name)) ? registryOf(name) : undefined;
-    const fix = meant === undefined ? 'write, for example: ghcr.io' : `write: ${meant}`;
+    const fix = meant === undefined ? 'write the registry as HOST or HOST:PORT' : `write: ${meant}`;
     yield invalid([...REGISTRIES, 'credentialsFor', index], whyNoName(name), fix);
   }
   if (credentialsFor?.length && credentialsFile === undefined) {
@@ -39,7 +39,7 @@ function* checkName(parent: SpecPath, name: string, value: unknown): Iterable<Sp
   // null marks an invalid value, which was already reported.
   const isWhole = value !== null && !(Array.isArray(value) && value.includes(null));
   const example = isWhole ? assignment([...parent, meant], value) : meant;
-  const fix = isName ? `write: ${example}` : 'write, for example: docker.io';
+  const fix = isName ? `write: ${example}` : 'write the registry as HOST or HOST:PORT';
   yield invalid(path, whyNoName(name), fix, { at: 'key' });
 }
 

@@ -12,6 +12,14 @@ import { checkNoBalancer, hasNoBalancer } from './no-balancer.ts';
 import { previousEndpointsOf } from './previous-endpoints.ts';
 import { type CheckedMachine, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
 
+/** Only the user knows the address of another host. */
+function newMachine(machines: SpecView['machines'], name: string, role: string): string {
+  const hasHosts = machines.some(({ driver }) => driver === 'ssh');
+  return hasHosts
+    ? `a machine of role ${role} with its ssh.host`
+    : `a machine: { name: ${name}, role: ${role}, local: {} }`;
+}
+
 /** With stacked etcd, each control plane is a voter. */
 export function* checkControlPlaneCount(view: SpecView): Iterable<SpecFinding> {
   const count = controlPlanesOf(view).length;
@@ -19,7 +27,7 @@ export function* checkControlPlaneCount(view: SpecView): Iterable<SpecFinding> {
   const place = { at: 'key' } as const;
   if (count === 0) {
     const message = 'spec.machines has no control plane to run the API';
-    yield invalid(MACHINES_FIELD, message, 'add, for example: { name: cp1, role: control-plane, local: {} }', place);
+    yield invalid(MACHINES_FIELD, message, `add ${newMachine(view.machines, 'cp1', 'control-plane')}`, place);
   } else if (count > MAX_VOTERS) {
     const message =
       `${count} control planes are too many: each is an etcd member, and every write waits for a majority. ` +
@@ -65,8 +73,7 @@ export function* checkWorkers(view: SpecView): Iterable<SpecFinding> {
   const isAllowed = view.spec.allowSchedulingOnControlPlanes;
   if (isAllowed === true || isAllowed === null) return;
   const message = 'there is no worker: the taints of control planes keep ordinary pods away, so workloads stay Pending';
-  const fix =
-    'write: allowSchedulingOnControlPlanes: true (below spec), or add a machine: { name: worker1, role: worker, local: {} }';
+  const fix = `write: allowSchedulingOnControlPlanes: true (below spec), or add ${newMachine(view.machines, 'worker1', 'worker')}`;
   yield warning(MACHINES_FIELD, message, fix, { at: 'key' });
 }
 
@@ -110,7 +117,7 @@ export function* checkEtcdMachines({ spec, machines, areRolesKnown }: SpecView):
   }
   const count = members.length;
   const place = { at: 'key' } as const;
-  const advice = 'add, for example: { name: etcd1, role: etcd, local: {} }, three of them';
+  const advice = `add ${newMachine(machines, 'etcd1', 'etcd')}, three of them`;
   if (count === 0)
     yield invalid(MACHINES_FIELD, 'etcd.topology is external, but no machine has role etcd', advice, place);
   else if (count > MAX_VOTERS || count % 2 === 0) {

@@ -12,7 +12,11 @@ export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<Spe
   const version = withVPrefix(spec.kubernetesVersion);
   const reason = whyUnsupported(version, spec.adopted !== undefined);
   if (reason !== undefined) {
-    yield unsupported(path, `Kubernetes ${version} ${reason}`, `write: kubernetesVersion: ${testedRelease(version)}`);
+    yield unsupported(
+      path,
+      `Kubernetes ${version} ${reason}`,
+      `choose a supported release, such as ${testedRelease(version)}`,
+    );
     return;
   }
   const ended = today === undefined ? undefined : endOfLifeDate(version, today);
@@ -29,7 +33,11 @@ export function* checkSnapshots({ spec }: SpecView): Iterable<SpecFinding> {
   const wrong = typeof schedule === 'string' ? cronProblem(schedule) : undefined;
   if (wrong !== undefined) {
     const message = `spec.etcd.snapshots.schedule ${JSON.stringify(schedule)} ${wrong}`;
-    yield invalid([...path, 'schedule'], message, 'write, for example: schedule: "0 */6 * * *" (every six hours)');
+    yield invalid(
+      [...path, 'schedule'],
+      message,
+      'write minute, hour, day of month, month and day of week, as for a CronJob',
+    );
   }
 }
 

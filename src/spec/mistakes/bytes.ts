@@ -35,6 +35,6 @@ export function checkBytes(path: SpecPath, { value, tag }: Scalar): SpecFinding 
   const message = `${formatPath(path)} is ${value}, which Kubernetes reads as ${Number(bytes.toPrecision(6))} bytes`;
   const fix = String(value).endsWith('m')
     ? `write: ${assignment(path, `${amount}Mi`)}`
-    : `write, for example: ${assignment(path, `${amount}${hasSmallUnit ? 'Mi' : 'Gi'}`)}`;
+    : 'write the amount with its unit, such as Mi or Gi';
   return misread(path, message, isOfChart ? `${fix}; if this text is meant, put !!str before it` : fix);
 }

@@ -5,8 +5,8 @@ import { formatPath, mayBeSecret, misread, type SpecFinding, type SpecPath } fro
 import { VARIABLE } from '../syntax.ts';
 import type { Written } from '../yaml/written.ts';
 import { checkBytes } from './bytes.ts';
-import { decimalMode } from './meant.ts';
 import { isChartValue, type Reader, readerOf } from './readers.ts';
+import { decimalMode } from './same-value.ts';
 
 const AT_KEY = { at: 'key' } as const;
 const TAG_PREFIX = 'tag:yaml.org,2002:';

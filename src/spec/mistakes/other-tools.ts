@@ -1,5 +1,6 @@
 // Recognises files of other tools, to report one clear error instead of many field errors.
-import { parseAllDocuments } from 'yaml';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
+import { ALL_ALIASES, readYaml } from '../../core/formats/read-yaml.ts';
 import { type Fields, isMap, isScalar, ownValue } from '../yaml/values.ts';
 
 export interface OtherToolFile {
@@ -95,6 +96,7 @@ const FORMATS: readonly Format[] = [
   tool('an RKE2 or k3s config.yaml', hasKey(RANCHER_KEYS), translate('your settings into it')),
   ...Object.entries(FIELDS).map(([kind, field]) => tool(`Kubernetes' ${kind}`, ofKind(kind), inField(field))),
   tool('an audit policy', isAuditPolicy, inField(AUDIT_POLICY)),
+  tool('output of kubectl', ofKind('List'), 'to assess that cluster, run: quorate assess --from FILE'),
   tool(
     'a Kubernetes manifest',
     ({ apiVersion, kind }) =>
@@ -114,9 +116,9 @@ function isOurs(document: Fields): boolean {
 }
 
 function documentsOf(text: string): readonly Fields[] {
-  return parseAllDocuments(text, { logLevel: 'silent', uniqueKeys: false }).flatMap((document) => {
+  return readYaml(text, FILE_LIMITS.cluster).documents.flatMap((document) => {
     try {
-      const value: unknown = document.toJS();
+      const value: unknown = document.toJS(ALL_ALIASES);
       return isMap(value) ? [value] : [];
     } catch {
       // Templates such as *NAME are aliases without an anchor.

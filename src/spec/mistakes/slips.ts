@@ -1,6 +1,7 @@
 // One slip, such as a space too many, causes many errors. Tries small repairs, and names the one that works.
+
 import { isDeepStrictEqual } from 'node:util';
-import { withoutComments } from '../../core/formats/yaml-characters.ts';
+import { CST, Lexer } from 'yaml';
 import type { SpecProblem } from '../problem.ts';
 
 export interface Checked {
@@ -24,6 +25,8 @@ interface Repair {
 
 /** Each repair costs a check of the whole file. */
 const MOST_SUSPECTS = 3;
+/** Of all these checks together: about two seconds. */
+const MOST_CHECKED_CHARACTERS = 1_000_000;
 
 const errorsOf = ({ problems }: Checked): readonly SpecProblem[] => problems.filter(({ kind }) => kind !== 'warning');
 
@@ -34,8 +37,11 @@ export function attributeToSlip(
   check: (text: string) => Checked,
 ): readonly SpecProblem[] | undefined {
   const errors = errorsOf(found);
+  if (found.suspects.length === 0 || text.length > MOST_CHECKED_CHARACTERS) return undefined;
   const lines = text.split('\n');
-  const tried = repairsOf(withoutComments(text).split('\n'), found.suspects).flatMap((repair) => {
+  const repairs = repairsOf(withoutComments(text).split('\n'), found.suspects);
+  if (repairs.length * text.length > MOST_CHECKED_CHARACTERS) return undefined;
+  const tried = repairs.flatMap((repair) => {
     // A single key at the wrong depth has a better message already.
     const least = repair.level === undefined ? 1 : 2;
     if (!found.isBroken && errors.length < least) return [];
@@ -60,6 +66,13 @@ export function attributeToSlip(
   const place = { path, line, column: (lines[line - 1] ?? '').search(/\S/) + 1, length: 1 };
   const said = found.isBroken && path === '' ? `the YAML cannot be read: ${message}` : message;
   return [{ kind: 'invalid', code: 'SPEC_INVALID', ...place, message: said, fix }, ...best.result.problems];
+}
+
+function withoutComments(yaml: string): string {
+  const lexemes = [...new Lexer().lex(yaml)];
+  const isComment = (text: string, index: number) => text.startsWith('#') && lexemes[index - 1] !== CST.SCALAR;
+  const marks: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
+  return lexemes.filter((text, index) => !marks.includes(text) && !isComment(text, index)).join('');
 }
 
 function repairsOf(lines: readonly string[], suspects: readonly number[]): readonly Repair[] {

@@ -1,6 +1,7 @@
 // spec.hostFiles, spec.hostSysctls and spec.hostModules.
+
 import * as z from 'zod';
-import { MAX_HOST_FILE_MIB } from '../settings/host-settings.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
 import { fieldDocs, label, patternString, text } from './field.ts';
 import { machine } from './machine.ts';
 import { IN_PROVISIONING } from './notes.ts';
@@ -28,7 +29,7 @@ const file = z.strictObject({
   content: fieldDocs(z.string().optional(), 'The text of the file. Copies of cluster.yaml omit it.', 'defaults {}'),
   source: fieldDocs(
     text().optional(),
-    `Instead of content: a file on the operator's host, relative to cluster.yaml. Text or binary, at most ${MAX_HOST_FILE_MIB} MiB.`,
+    `Instead of content: a file on the operator's host, relative to cluster.yaml. Text or binary, at most ${FILE_LIMITS.hostFile.mib} MiB.`,
     './files/multipath.conf',
   ),
   contentOmitted: fieldDocs(

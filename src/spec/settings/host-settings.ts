@@ -11,9 +11,6 @@ export type HostSettings = Pick<SpecFields, (typeof HOST_SETTING_FIELDS)[number]
 
 export const HOST_SETTING_FIELDS = ['hostFiles', 'hostSysctls', 'hostModules'] as const;
 
-/** Every observation hashes these files. */
-export const MAX_HOST_FILE_MIB = 16;
-
 export type SelectableMachine = Pick<MachineSpec, 'name' | 'role' | 'zone' | 'labels'>;
 
 export function selects({ roles, machines, nodeSelector }: MachineSelector, machine: SelectableMachine): boolean {

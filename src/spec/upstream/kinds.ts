@@ -7,7 +7,7 @@ interface Kind {
   readonly pattern: RegExp;
   /** Whether a field takes the value as YAML reads it. */
   readonly accepts: (value: unknown) => boolean;
-  /** Guesses the intended value of an invalid text. */
+  /** The same value in a spelling that is accepted. Undefined if that would take a guess. */
   readonly repair?: (text: string) => unknown;
   readonly example: unknown;
 }
@@ -21,7 +21,7 @@ const QUANTITY = /^\+?([0-9]+\.?[0-9]*|\.[0-9]+)([numkMGTPE]|[KMGTPE]i|[eE][-+]?
 /** Maps units as users write them to Go's units. */
 const SPOKEN_UNITS: readonly (readonly [pattern: RegExp, unit: string, factor: number])[] = [
   [/^(?:ms|msecs?|millis|milliseconds?)$/, 'ms', 1],
-  [/^(?:|s|secs?|seconds?)$/, 's', 1],
+  [/^(?:s|secs?|seconds?)$/, 's', 1],
   [/^(?:m|mins?|minutes?)$/, 'm', 1],
   [/^(?:h|hrs?|hours?)$/, 'h', 1],
   [/^(?:d|days?)$/, 'h', 24],
@@ -33,8 +33,10 @@ const duration: Kind = {
   pattern: DURATION,
   accepts: (value) => isText(value) && DURATION.test(value),
   repair: (text) => {
-    const [, amount, spoken = ''] = /^([0-9]+(?:\.[0-9]+)?)\s*([a-z]*)$/.exec(text.trim().toLowerCase()) ?? [];
-    const [, unit, factor = 1] = SPOKEN_UNITS.find(([pattern]) => pattern.test(spoken)) ?? [];
+    if (text === '0') return '0s';
+    // A capital M can be a month.
+    const [, amount, spoken = ''] = /^([0-9]+(?:\.[0-9]+)?)\s*(?!M$)([A-Za-z]+)$/.exec(text.trim()) ?? [];
+    const [, unit, factor = 1] = SPOKEN_UNITS.find(([pattern]) => pattern.test(spoken.toLowerCase())) ?? [];
     return amount === undefined || unit === undefined ? undefined : `${Number(amount) * factor}${unit}`;
   },
   example: '30s',
@@ -80,7 +82,8 @@ const KINDS: Readonly<Record<string, Kind>> = {
     pattern: QUANTITY,
     accepts: (value) => typeof value === 'number' || (isText(value) && QUANTITY.test(value)),
     repair: (text) => {
-      const [, amount, unit = ''] = /^([0-9.]+)\s*([kmgt])i?b$/i.exec(text.trim()) ?? [];
+      // GB is 10^9 bytes to some authors, and 2^30 to others.
+      const [, amount, unit = ''] = /^([0-9]+(?:\.[0-9]+)?)\s*([kmgt])ib?$/i.exec(text.trim()) ?? [];
       return amount === undefined ? undefined : `${amount}${unit.toUpperCase()}i`;
     },
     example: '512Mi',

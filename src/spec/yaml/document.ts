@@ -1,18 +1,21 @@
 // cluster.yaml as text: its syntax errors, its value, and the place of each path.
+
 import {
   type Document,
   isCollection,
-  isMap,
   isScalar,
   isSeq,
-  LineCounter,
+  type LineCounter,
   type Pair,
-  parseDocument,
   visit,
   type YAMLError,
+  YAMLParseError,
 } from 'yaml';
 import { messageOf } from '../../core/errors.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
+import { ALL_ALIASES, readYaml } from '../../core/formats/read-yaml.ts';
 import { stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
+import { schemaAt } from '../json-schema.ts';
 import { extraDocumentsHint } from '../mistakes/other-tools.ts';
 import { formatPath, type SpecPath } from '../problem.ts';
 import { hasIPv6, IPV6_UNSUPPORTED } from '../syntax.ts';
@@ -51,21 +54,22 @@ export interface SpecDocument {
   writtenValues(): readonly Written[];
 }
 
-/** Never throws: errors are in the result. */
+/** Syntax errors are in the result. Throws RefusedFile. */
 export function readDocument(text: string): SpecDocument {
-  const lines = new LineCounter();
-  const document = parseDocument(stripTrailingDocumentMarker(text), {
-    lineCounter: lines,
-    prettyErrors: false,
-    logLevel: 'error',
-    merge: true,
-  });
-  const problems = withoutFollowUps(document.errors, lines).map((error) => syntaxProblem(error, document, text, lines));
+  const { documents, lines } = readYaml(stripTrailingDocumentMarker(text), FILE_LIMITS.cluster);
+  const [document, second] = documents;
+  const extra = second && new YAMLParseError([second.range[0], second.range[1]], 'MULTIPLE_DOCS', '');
+  const error = firstError([...document.errors, ...(extra ? [extra] : [])], lines);
+  let problems = error === undefined ? [] : [syntaxProblem(error, text, lines)];
+  const end = error === undefined ? Number.POSITIVE_INFINITY : lines.linePos(error.pos[0]).line;
+  problems.unshift(...duplicateProblems(document, text, lines).filter(({ line }) => line < end));
   let value: unknown;
   try {
-    value = withoutExtensions(document.toJS());
-  } catch (error) {
-    problems.push({ ...aliasProblem(document, error, text, lines), path: '', breaksStructure: true });
+    value = withEmptySections(withoutExtensions(document.toJS(ALL_ALIASES)));
+  } catch (thrown) {
+    const problem = { ...aliasProblem(document, thrown, text, lines), path: '', breaksStructure: true };
+    // The rest of `*/30 * * * *` is a syntax error too.
+    problems = [...problems.filter(({ line }) => line !== problem.line), problem];
   }
   const find = (path: SpecPath) => nodeAt(document, path);
   return {
@@ -97,7 +101,20 @@ function withoutExtensions(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).filter(([key]) => !key.startsWith('x-')));
 }
 
-/** An alias without an anchor, a merge of a value that is not a map, or too many nested aliases. */
+/** A map or list whose entries are all commented out is empty. YAML reads it as null. */
+function withEmptySections(value: unknown, path: SpecPath = []): unknown {
+  if (value === null && typeof path.at(-1) === 'string') {
+    const type = schemaAt(path)?.type;
+    return type === 'object' ? {} : type === 'array' ? [] : null;
+  }
+  if (Array.isArray(value)) return value.map((item, index) => withEmptySections(item, [...path, index]));
+  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, child]) => [key, withEmptySections(child, [...path, key])]),
+  );
+}
+
+/** An alias without an anchor, or a merge of a value that is not a map. */
 function aliasProblem(document: Document.Parsed, error: unknown, text: string, lines: LineCounter) {
   const broken = brokenAlias(document);
   if (broken === undefined) {
@@ -105,6 +122,10 @@ function aliasProblem(document: Document.Parsed, error: unknown, text: string, l
     return { ...placeOf(undefined, text, lines), message, fix: 'write the value itself instead of the *alias' };
   }
   const { range, isMerge, source } = broken;
+  if (!isMerge && !/^\w/.test(source)) {
+    const message = 'a value that begins with * is an alias in YAML';
+    return { ...placeOf(range, text, lines), message, fix: 'put the value in quotes' };
+  }
   const message = isMerge
     ? '<< merges only maps, and this value is not a map'
     : `*${source} refers to nothing above it`;
@@ -113,13 +134,13 @@ function aliasProblem(document: Document.Parsed, error: unknown, text: string, l
 }
 
 /** Errors after the first are mostly its effects. A tab makes the parser stumble before it names the tab. */
-function withoutFollowUps(errors: readonly YAMLError[], lines: LineCounter): readonly YAMLError[] {
+function firstError(errors: readonly YAMLError[], lines: LineCounter): YAMLError | undefined {
   const lineOf = ({ pos }: YAMLError) => lines.linePos(pos[0]).line;
-  const syntax = errors.filter(({ code }) => code !== 'DUPLICATE_KEY').sort((a, b) => a.pos[0] - b.pos[0]);
-  const end = syntax[0] === undefined ? Number.POSITIVE_INFINITY : lineOf(syntax[0]);
-  const cause = syntax.find((error) => error.code === 'TAB_AS_INDENT' && lineOf(error) <= end + 1) ?? syntax[0];
-  const duplicates = errors.filter((error) => error.code === 'DUPLICATE_KEY' && lineOf(error) < end);
-  return [...duplicates.slice(0, MAX_DUPLICATES), ...(cause === undefined ? [] : [cause])];
+  const sorted = errors.toSorted((a, b) => a.pos[0] - b.pos[0]);
+  const [first] = sorted;
+  return (
+    first && (sorted.find((error) => error.code === 'TAB_AS_INDENT' && lineOf(error) <= lineOf(first) + 1) ?? first)
+  );
 }
 
 const MAX_DUPLICATES = 20;
@@ -138,9 +159,8 @@ const FIXES: Readonly<Record<string, string>> = {
   MISSING_CHAR: 'close the bracket or quote, or add the missing character',
 };
 
-function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string, lines: LineCounter): SyntaxProblem {
+function syntaxProblem(error: YAMLError, text: string, lines: LineCounter): SyntaxProblem {
   const [start, end] = error.pos;
-  if (error.code === 'DUPLICATE_KEY') return duplicateProblem(error, document, text, lines);
   // Without quotes, [2001:db8::10]:6443 is a list.
   const address = /\[[0-9a-f:.%]+\]:[0-9]+/i.exec(text.split('\n')[lines.linePos(start).line - 1] ?? '')?.[0];
   if (address !== undefined && hasIPv6(address)) {
@@ -160,39 +180,39 @@ function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string
   };
 }
 
+function duplicateProblems(document: Document.Parsed, text: string, lines: LineCounter): readonly SyntaxProblem[] {
+  const problems: SyntaxProblem[] = [];
+  const seen = new Map<unknown, Map<unknown, Pair>>();
+  visit(document, {
+    Pair(_, pair, ancestors) {
+      if (!isScalar(pair.key)) return undefined;
+      const keys = seen.get(ancestors.at(-1)) ?? new Map<unknown, Pair>();
+      seen.set(ancestors.at(-1), keys);
+      const first = keys.get(pair.key.value);
+      if (first === undefined) keys.set(pair.key.value, pair);
+      else problems.push(duplicateProblem(pathOfPair(pair, ancestors), [first, pair], text, lines));
+      return problems.length < MAX_DUPLICATES ? undefined : visit.BREAK;
+    },
+  });
+  return problems;
+}
+
 /** Only the second value is read. So if one of them is a map or a list, part of the file is not. */
 function duplicateProblem(
-  { pos }: YAMLError,
-  document: Document.Parsed,
+  path: SpecPath,
+  pairs: readonly [Pair, Pair],
   text: string,
   lines: LineCounter,
 ): SyntaxProblem {
-  const { path = [], pairs = [] } = duplicateAt(document, pos[0]) ?? {};
-  const [first, second] = [pairs[0], pairs.at(-1)];
-  const placeOfKey = (pair?: Pair) => placeOf(isScalar(pair?.key) ? pair.key.range : pos, text, lines);
+  const [first, second] = pairs;
+  const placeOfKey = ({ key }: Pair) => placeOf(isScalar(key) ? key.range : undefined, text, lines);
   const { line } = placeOfKey(first);
   const breaksStructure = pairs.some(({ value }) => isCollection(value));
-  const isMerged = isCollection(first?.value) && isCollection(second?.value);
-  const merge = `move its ${isSeq(second?.value) ? 'items' : 'fields'} into the ${path.at(-1)} of line ${line}`;
+  const isMerged = isCollection(first.value) && isCollection(second.value);
+  const merge = `move its ${isSeq(second.value) ? 'items' : 'fields'} into the ${path.at(-1)} of line ${line}`;
   const message = `${formatPath(path)} is written twice`;
   const fix = isMerged ? merge : 'remove one of the two';
   return { ...placeOfKey(second), path: formatPath(path), message, fix, breaksStructure };
-}
-
-/** The key at `offset`, and the pairs of its map with that key, up to its own. */
-function duplicateAt(document: Document.Parsed, offset: number): { path: SpecPath; pairs: Pair[] } | undefined {
-  let found: ReturnType<typeof duplicateAt>;
-  visit(document, {
-    Pair(index, pair, ancestors) {
-      const [{ key }, map] = [pair, ancestors.at(-1)];
-      if (!isScalar(key) || key.range?.[0] !== offset || !isMap(map)) return undefined;
-      const before = map.items.slice(0, Number(index) + 1);
-      const pairs = before.filter((other) => isScalar(other.key) && other.key.value === key.value);
-      found = { path: pathOfPair(pair, ancestors), pairs };
-      return visit.BREAK;
-    },
-  });
-  return found;
 }
 
 function lowerFirst(text: string): string {

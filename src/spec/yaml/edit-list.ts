@@ -1,8 +1,9 @@
 // Adds and removes entries of a list in a user's cluster.yaml. Keeps all other lines as they are.
+
 import { isDeepStrictEqual } from 'node:util';
 import { isCollection, isPair, isSeq, type Node, parseDocument, type YAMLSeq } from 'yaml';
 import { QuorateError } from '../../core/errors.ts';
-import { quoteAmbiguousStrings, writeYaml } from '../../core/formats/yaml.ts';
+import { quoteAmbiguousStrings, stripTrailingDocumentMarker, writeYaml } from '../../core/formats/yaml.ts';
 import { formatPath, type SpecPath } from '../problem.ts';
 import { insertLines, isFlowStyle, lineStart, normalizeLineEndings, parseYamlData } from './edit.ts';
 
@@ -40,7 +41,7 @@ interface Ways {
 
 function withChange(text: string, path: SpecPath, change: (entries: unknown[]) => unknown, ways: Ways): string {
   const source = normalizeLineEndings(text);
-  const document = parseDocument(source);
+  const document = parseDocument(stripTrailingDocumentMarker(source));
   const list = document.getIn(path, true);
   if (!isSeq(list)) throw new QuorateError('SPEC_INVALID', `${formatPath(path)} is not a list`);
   const wanted = parseYamlData(text);

@@ -1,5 +1,5 @@
-// Writes values into a user's cluster.yaml. Keeps everything else: comments, encoding, links, owner, permissions.
-import { readFile } from 'node:fs/promises';
+// Writes values into a user's cluster.yaml. Keeps everything else: comments, line ends, links, owner, permissions.
+
 import { isDeepStrictEqual } from 'node:util';
 import {
   type Alias,
@@ -14,7 +14,9 @@ import {
   type YAMLMap,
 } from 'yaml';
 import { replaceUserFile } from '../../core/files/atomic-file.ts';
-import { decodeText, encodeText } from '../../core/files/user-text.ts';
+import { FILE_LIMITS } from '../../core/files/limits.ts';
+import { decodeText, readUserFile } from '../../core/files/user-file.ts';
+import { ALL_ALIASES, readYaml, targetOf } from '../../core/formats/read-yaml.ts';
 import { quoteAmbiguousStrings, stripTrailingDocumentMarker, writeYaml } from '../../core/formats/yaml.ts';
 import type { SpecPath } from '../problem.ts';
 import { nodeAt } from './nodes.ts';
@@ -30,9 +32,11 @@ export function editSpecFile(file: string, edits: readonly Edit[]): Promise<void
 }
 
 export async function rewriteSpecFile(file: string, change: (text: string) => string): Promise<void> {
-  const { text, encoding } = decodeText(await readFile(file));
+  const stored = await readUserFile(file, FILE_LIMITS.cluster);
+  const text = decodeText(stored, file);
   const changed = change(text);
-  if (changed !== text) await replaceUserFile(file, encodeText({ text: changed, encoding }));
+  const byteOrderMark = stored.subarray(0, stored.length - Buffer.byteLength(text));
+  if (changed !== text) await replaceUserFile(file, Buffer.concat([byteOrderMark, Buffer.from(changed)]));
 }
 
 export function rewriteKubernetesVersion(file: string, version: string): Promise<void> {
@@ -49,7 +53,7 @@ export function withValues(text: string, edits: readonly Edit[]): string {
 
 /** Expands aliases on the path to a value, and aliases that would change with the value. */
 function withoutSharing(text: string, path: SpecPath): string {
-  const document = parseDocument(normalizeLineEndings(text), { merge: true });
+  const [document] = readYaml(normalizeLineEndings(text), FILE_LIMITS.cluster).documents;
   const way = path.map((_key, index) => document.getIn(path.slice(0, index + 1), true));
   const changing = new Set<unknown>(way);
   const last = way.at(-1);
@@ -57,13 +61,16 @@ function withoutSharing(text: string, path: SpecPath): string {
   let shared: Alias | undefined;
   visit(document, {
     Alias: (_key, alias) => {
-      if (!way.slice(0, -1).includes(alias) && !changing.has(alias.resolve(document))) return undefined;
+      if (!way.slice(0, -1).includes(alias) && !changing.has(targetOf(alias, document))) return undefined;
       shared = alias;
       return visit.BREAK;
     },
   });
   if (!shared?.range) return text;
-  return withoutSharing(replaced(text, shared.range, shared.resolve(document)?.toJS(document), true), path);
+  return withoutSharing(
+    replaced(text, shared.range, shared.resolve(document)?.toJS(document, ALL_ALIASES), true),
+    path,
+  );
 }
 
 /** A new map would hide the map that `<<` merges in, so it gets a copy of the merged fields. */
@@ -113,7 +120,7 @@ function withValue(text: string, { path, value }: Edit): string {
       return node.range ? replaced(text, node.range, value, isFlowStyle(node) || !isCollection(node)) : '';
     if (place !== undefined) return insertLines(text, place, writeYaml(nestAtPath(path.slice(place.depth), value)));
     const braces = document.getIn(path.slice(0, inBraces), true) as YAMLMap | undefined;
-    return braces?.range ? replaced(text, braces.range, braces.toJS(document), true) : '';
+    return braces?.range ? replaced(text, braces.range, braces.toJS(document, ALL_ALIASES), true) : '';
   };
   const result = changed();
   // The whole file in the parser's own layout is the last resort.
@@ -168,8 +175,9 @@ export function insertLines(text: string, { at, indent }: Pick<Place, 'at' | 'in
 }
 
 export function parseYamlData(text: string): unknown {
-  const document = parseDocument(stripTrailingDocumentMarker(normalizeLineEndings(text)), { merge: true });
-  return document.errors.length === 0 ? document.toJS() : undefined;
+  const source = stripTrailingDocumentMarker(normalizeLineEndings(text));
+  const [document, second] = readYaml(source, FILE_LIMITS.cluster, { uniqueKeys: true }).documents;
+  return document.errors.length === 0 && second === undefined ? document.toJS(ALL_ALIASES) : undefined;
 }
 
 /** Undefined if the path is not in the file. */

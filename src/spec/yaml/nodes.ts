@@ -1,4 +1,5 @@
 // Finds values in a YAML tree, through aliases and merged maps.
+
 import {
   type Document,
   isAlias,
@@ -11,6 +12,7 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml';
+import { targetOf } from '../../core/formats/read-yaml.ts';
 import type { SpecPath } from '../problem.ts';
 
 /** A value, or its nearest parent in the file. */
@@ -60,7 +62,7 @@ export function mergedMaps(document: Document.Parsed, { value }: Pair): readonly
 }
 
 export function resolved(document: Document.Parsed, node: unknown): unknown {
-  return isAlias(node) ? node.resolve(document) : node;
+  return isAlias(node) ? targetOf(node, document) : node;
 }
 
 export function isMergeKey(key: unknown): boolean {
@@ -87,7 +89,7 @@ export function brokenAlias(
   let found: ReturnType<typeof brokenAlias>;
   visit(document, {
     Alias(_, alias) {
-      if (alias.resolve(document) !== undefined) return undefined;
+      if (targetOf(alias, document) !== undefined) return undefined;
       found = { range: alias.range, isMerge: false, source: alias.source };
       return visit.BREAK;
     },

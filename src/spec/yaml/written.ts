@@ -1,6 +1,8 @@
 // The keys and values of cluster.yaml as they were written, through aliases and merged maps.
+
 import { isDeepStrictEqual } from 'node:util';
 import { type Document, isMap, isNode, isScalar, isSeq, type Node, type Pair, type YAMLMap } from 'yaml';
+import { ALL_ALIASES } from '../../core/formats/read-yaml.ts';
 import type { SpecPath } from '../problem.ts';
 import { isMergeKey, mergedMaps, resolved } from './nodes.ts';
 
@@ -16,13 +18,13 @@ export interface Written {
 /** Parents come first. Fields that begin with x- count only where an alias uses them. */
 export function writtenValues(document: Document.Parsed): readonly Written[] {
   const all: Written[] = [];
-  const add = (written: Written, above: readonly Node[]): void => {
-    const { path, node } = written;
-    if (above.includes(node) || (path.length === 1 && String(path[0]).startsWith('x-'))) return;
+  const add = (written: Written): void => {
+    const { path } = written;
+    if (path.length === 1 && String(path[0]).startsWith('x-')) return;
     all.push(written);
-    for (const child of childrenOf(document, written)) add(child, [...above, node]);
+    for (const child of childrenOf(document, written)) add(child);
   };
-  if (document.contents !== null) add({ path: [], node: document.contents }, []);
+  if (document.contents !== null) add({ path: [], node: document.contents });
   return all;
 }
 
@@ -31,7 +33,7 @@ function childrenOf(document: Document.Parsed, { path, node }: Written): readonl
   if (isSeq(node)) return node.items.map((item, index) => ({ path: [...path, index], node: nodeOf(item) }));
   if (!isMap(node)) return [];
   const [ours, theirs] = [pairsOf(document, node, false), pairsOf(document, node, true)];
-  const dataOf = (pair?: Pair): unknown => nodeOf(pair?.value).toJS(document);
+  const dataOf = (pair?: Pair): unknown => nodeOf(pair?.value).toJS(document, ALL_ALIASES);
   return [...ours].map(([name, pair]) => ({
     path: [...path, name],
     node: nodeOf(pair.value),

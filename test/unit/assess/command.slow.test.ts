@@ -59,14 +59,12 @@ describe('the screen', () => {
     ).toEqual([]);
   });
 
-  it('keeps control characters in names as text, also in errors', async () => {
+  it('keeps control characters in names as text', async () => {
     const env = { LANG: 'C.UTF-8', FORCE_COLOR: '1' };
     const { stdout } = await assess(hostileRecording(), ['--all'], { env, isTTY: true });
-    const { stderr } = await assess({ ...shopRecording() }, ['-n', 'a\u001b[2J'], { env });
     expect(stripVTControlCharacters(stdout)).toContain('\\u{1b}[2J\\u{9b}0m');
-    expect(stderr).toContain('a\\u{1b}[2J');
     // biome-ignore lint/suspicious/noControlCharactersInRegex: removes only colours
-    expect((stdout + stderr).replace(/\u001b\[\d+m|\n/g, '')).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
+    expect(stdout.replace(/\u001b\[\d+m|\n/g, '')).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
   });
 
   it('quotes names in a fix for the shell', async () => {

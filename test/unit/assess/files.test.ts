@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { readRecording } from '../../../src/assess/collect/files.ts';
+import { assess } from '../../../src/assess/model/index.ts';
 import { writeYaml } from '../../../src/core/formats/yaml.ts';
 import { asList, pod, recordObjects, SECRET, shop, shopRecording } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
@@ -28,7 +29,7 @@ describe("kubectl's output", () => {
       'one object a line': ALL.map((object) => JSON.stringify(object)).join('\n'),
       'the items alone, twice': json([...ALL, ...ALL]),
       'with standard error': `Warning: v1 Endpoints is deprecated\n${JSON_LIST}Error from server (Forbidden): no\n`,
-      'from PowerShell': Buffer.from(`\uFEFF${YAML_LIST.replaceAll('\n', '\r\n')}`, 'utf16le'),
+      'from Windows': `\uFEFF${YAML_LIST.replaceAll('\n', '\r\n')}`,
       'with null fields': JSON_LIST.replaceAll('"nodeName"', '"affinity": null, "volumeMode": null, "nodeName"'),
       "with Knative's Service": json(
         asList([...ALL, { ...ALL[0], apiVersion: 'serving.knative.dev/v1', kind: 'Service' }]),
@@ -38,6 +39,35 @@ describe("kubectl's output", () => {
     const { objects, recordedAt } = await read(saved);
     expect(objects).toEqual(recordObjects(ALL));
     expect(recordedAt).toBe('2026-03-02T08:00:00.000Z');
+  });
+
+  it.each([
+    [Buffer.from(`\uFEFF${JSON_LIST}`, 'utf16le'), 'convert it from UTF-16: iconv -f UTF-16 -t UTF-8'],
+    [`{"items": [{"a": ${'['.repeat(100_000)}`, 'nested more than 200 levels'],
+    [`kind: List\nitems: ${'['.repeat(100_000)}`, 'line 2: maps and lists are nested more than 200 levels'],
+  ])('%#: is refused with the cause', async (saved, cause) => {
+    await expect(read(saved)).rejects.toThrow(cause);
+  });
+
+  it('shows an accepted outage of what users reach as that outage', async () => {
+    const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
+    const object = (kind: string, metadata: object, rest: object) => ({ apiVersion: 'v1', kind, metadata, ...rest });
+    const annotations = { 'quorate/accept-outage': 'preview' };
+    const items = [
+      ...['n1', 'n2'].map((name) => object('Node', { name, uid: name }, { status })),
+      object(
+        'Pod',
+        { name: 'p', namespace: 'shop', uid: 'p', labels: { app: 'a' }, annotations },
+        { spec: { nodeName: 'n1', containers: [] }, status },
+      ),
+      object(
+        'Service',
+        { name: 'web', namespace: 'shop', uid: 's' },
+        { spec: { type: 'LoadBalancer', selector: { app: 'a' } }, status: {} },
+      ),
+    ];
+    const { applications } = assess(await read(json({ apiVersion: 'v1', kind: 'List', items })), {});
+    expect(applications).toMatchObject([{ outcome: 'stays-down', accepted: 'preview' }]);
   });
 
   it('has a kind without objects only if a typed list says so', async () => {

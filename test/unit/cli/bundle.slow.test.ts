@@ -177,6 +177,20 @@ describe('the bundled CLI', () => {
     expect(stdout).not.toContain(dir);
   });
 
+  it('prints control characters in an error as text, between its own colours', async () => {
+    const options = { cwd: dir, env: { ...env, FORCE_COLOR: '1' }, extendEnv: false, reject: false };
+    const { stderr } = await execa(process.execPath, [bundle, 'assess', '--from', 'a\u001b[31m\u202e'], options);
+    expect(stderr).toContain('\u001b[31merror:\u001b[39m cannot read a\\u001b[31m\\u202e');
+  });
+
+  it('prints a report that is longer than a pipe to its end', async () => {
+    const fields = Array.from({ length: 600 }, (_, index) => `  unknown${index}: 1\n`);
+    writeFileSync(join(dir, 'long.yaml'), TEN_MISTAKES + fields.join(''));
+    const slowly = '"$0" "$1" validate long.yaml 2>&1 | { read -r _; sleep 1; tail -n 1; }';
+    const { stdout } = await execa('sh', ['-c', slowly, process.execPath, bundle], { cwd: dir, env });
+    expect(stdout).toContain('code: SPEC_INVALID');
+  });
+
   it('reports all of ten mistakes in a file at once', async () => {
     writeFileSync(join(dir, 'ten.yaml'), TEN_MISTAKES);
     const { exitCode, stdout, stderr } = await quorate('validate', 'ten.yaml');

@@ -142,7 +142,6 @@ extensions:
   it.each([
     ['without kind', (text: string) => text.replace('kind: Config\n', '')],
     ['of Windows', (text: string) => `\uFEFF${text.replaceAll('\n', '\r\n')}`],
-    ['of PowerShell', (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
     ['in JSON', (text: string) => JSON.stringify(parse(text), null, 2)],
   ])('reads a file %s, as kubectl does', async (_, save) => {
     await merge(save(entry('prod', 'https://prod:6443')));
@@ -153,7 +152,7 @@ extensions:
     ['kind: Pod\nclusters: []\n', 'its kind is Pod'],
     ['clusters: { a: b }\n', 'clusters is not a list'],
     ['clusters: []\nusers:\n\t- a\n', 'line 3: Tabs are not allowed as indentation'],
-    [Buffer.from('clusters: []\n# Zo\xEB\n', 'latin1'), 'line 2 is not UTF-8 text'],
+    [Buffer.from('clusters: []\n# Zo\xEB\n', 'latin1'), 'line 2: the text is not UTF-8'],
   ])('says why %j is refused, and leaves it alone', async (content, reason) => {
     await expect(merge(content)).rejects.toThrow(reason);
     expect(readFileSync(path)).toEqual(Buffer.from(content));

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { abortOnSignals } from '../../../src/cli/signals.ts';
+import { abortOnSignals, withDefaultSignals } from '../../../src/cli/signals.ts';
 
 describe('a command that streams output until Ctrl-C', () => {
   it('is stopped by it, and leaves no handler behind', () => {
@@ -12,4 +12,12 @@ describe('a command that streams output until Ctrl-C', () => {
     remove();
     expect(process.listenerCount('SIGHUP')).toBe(before);
   });
+});
+
+it('a long computation leaves signals their default action, and gives the handlers back', async () => {
+  const { signal, remove } = abortOnSignals();
+  expect(await withDefaultSignals(async () => process.listenerCount('SIGTERM'))).toBe(0);
+  process.emit('SIGHUP', 'SIGHUP');
+  expect(signal.aborted).toBe(true);
+  remove();
 });

@@ -99,6 +99,7 @@ describe('validate', () => {
     ['registries: { caFiles: { a.example.com: DIR/a } }', { a: 'hunter2' }, 'has no certificate'],
     ['fencing: { passwordFile: a }', { a: '\nhunter2' }, 'its first line is empty'],
     ['powerOffCommand: [./off, /absent]', { off: '' }, 'DIR/off is not executable'],
+    ['hostFiles: [{ path: /usr/local/bin/a, mode: "0755", source: a }]', { a: '#!/bin/sh\r\n' }, 'Windows line ends'],
     ['powerOffCommand: [off.sh]', {}, 'write: ./off.sh'],
   ])('warns once of %s with %j', async (lines, files, words) => {
     const warnings = await warningsOf(project(lines, files));

@@ -29,6 +29,12 @@ function refusal(text: string): { code?: string; message?: string; hint?: string
 }
 
 describe('machines', () => {
+  it('are read from a state file', () => {
+    const all = outputs(value(machine(1)));
+    const state = { version: 4, lineage: 'a', outputs: all, resources: [] };
+    expect(parseTerraform(JSON.stringify(state))).toEqual(parseTerraform(JSON.stringify(all)));
+  });
+
   it('are read from all outputs, from one, and from a state', () => {
     const own = value(machine(1));
     const expected = {

@@ -66,7 +66,6 @@ describe('the forms of a chain', () => {
     ['no line end between the blocks', 'for one in ec policy root; do printf %s "$(cat $one.crt)"; done'],
     ['indented, as in YAML', "sed 's/^/    /' ec.chain"],
     ['escaped, as in JSON', `printf '{"ca_chain": "%s"}' "$(sed 's/$/\\\\n/' ec.chain | tr -d '\\n')"`],
-    ['UTF-16, as PowerShell redirects it', 'iconv -t UTF-16 ec.chain'],
     ['a root with trust settings', 'cat ec.crt policy.crt; openssl x509 -in root.crt -addtrust serverAuth'],
   ])('%s', async (_form, script) => {
     const { certificate, chain } = await read({ ...pki.filesOf('ec'), certFile: made(script) });

@@ -29,6 +29,12 @@ describe('house rules', () => {
     expect(offenders(/import .*\bstringify\b.* from 'yaml'/, others)).toEqual([]);
   });
 
+  it("code that reads users' files does so within the limits", () => {
+    const readers = /^src\/(spec|cloud|charts\/content|(cluster|doctor)\/named-files|cli\/(kubeconfig|options))/;
+    const files = sourcesBelow('src').filter(({ path }) => readers.test(path));
+    expect(offenders(/import .*\breadFile(Sync)?\b.* from 'node:fs/, files)).toEqual([]);
+  });
+
   it('the Kubernetes API has one client, and every other user of HTTP has a reason', () => {
     const reasons = {
       'src/artifacts/download/connect.ts': 'downloads',

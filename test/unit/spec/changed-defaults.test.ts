@@ -109,8 +109,8 @@ it.each([
   ['192.0.2.7', 'write: 192.0.2.7/32'],
   ['192.0.2.7/24', 'write: 192.0.2.0/24'],
   ['2001:DB8::1/64', 'write: 2001:db8::/64'],
-  ['192.0.2.0/24 accept', 'write, for example: 192.0.2.0/24'],
-  ['2001:db8::/1e1', 'write, for example: 192.0.2.0/24'],
+  ['192.0.2.0/24 accept', 'write a network as ADDRESS/LENGTH'],
+  ['2001:db8::/1e1', 'write a network as ADDRESS/LENGTH'],
 ])('allowedSources refuses %s', (network, fix) => {
   expect(() => specOf(bareFile('ssh', { networking: { allowedSources: [network] } }))).toThrow(fix);
 });

@@ -72,7 +72,7 @@ describe('extraConfig', () => {
     [{ debug: null }, /must be true or false/],
     [{ 'tofqdns-min-ttl': [1, 2] }, /takes one value, not a list/],
     [{ 'http-retry-count': -1 }, /must be a whole number, 0 or more/],
-    [{ 'conntrack-gc-interval': 30 }, /must be a duration .* write: conntrack-gc-interval: 30s$/],
+    [{ 'conntrack-gc-interval': 30 }, /must be a duration .* write a duration such as 30s or 1h30m$/],
     [{ 'max-connected-clusters': 300 }, /^invalid: max-connected-clusters must be 255 or 511/],
     [{ 'enable-ipsec': true }, /^warning: enable-ipsec also needs a Secret/],
     [{ 'policy-audit-mode': true }, /^warning: with policy-audit-mode, no network policy blocks anything/],

@@ -165,7 +165,7 @@ describe('endpoint and addresses', () => {
 
   it.each([
     ['k8s.example.com', {}, 'loadBalancer: { virtualIP: 10.87.0.10 }'],
-    ['k8s.example.com', { virtualIP: '10.87.0.10/24' }, 'write: virtualIP: 10.87.0.10'],
+    ['k8s.example.com', { virtualIP: '10.87.0.10/24' }, 'in a form such as'],
     ['k8s.example.com', { virtualIP: '10.87.0.1' }, 'write, for example: virtualIP: 10.87.0.10'],
     ['k8s.example.com', { virtualIp: '10.87.0.10' }, 'did you mean virtualIP?'],
     ['10.87.0.10', { virtualIP: '10.87.0.12' }, 'remove it, or write a DNS name as controlPlaneEndpoint'],
@@ -190,8 +190,11 @@ describe('endpoint and addresses', () => {
 });
 
 describe('values of other fields', () => {
-  it.each(['calico', 'weave', 'None'])('cni: %s means a pod network of your own', (cni) => {
-    expect(check({ networking: { cni } })).toMatchObject([{ fix: 'write: cni: none' }]);
+  it.each([
+    ['calico', 'write one of: none, flannel, cilium'],
+    ['None', 'write: cni: none'],
+  ])('cni: %s is told to %s', (cni, fix) => {
+    expect(check({ networking: { cni } })).toMatchObject([{ fix }]);
   });
 
   it('refuses settings of Cilium for another pod network, and settings of a kube-proxy that Cilium replaces', () => {
@@ -241,7 +244,7 @@ describe('values of other fields', () => {
     expect(problem).toMatchObject({
       code: 'SPEC_UNSUPPORTED',
       message: expect.stringContaining('v1.36, v1.35'),
-      fix: `write: kubernetesVersion: ${DEFAULT_KUBERNETES_VERSION}`,
+      fix: `choose a supported release, such as ${DEFAULT_KUBERNETES_VERSION}`,
     });
   });
 

@@ -19,51 +19,58 @@ const hold = inSpec((field) => bgp(`localASN: 2, ${field}`));
 
 describe('the fix of a value', () => {
   it.each([
-    [inSpec(file), 'mode: 420', 'mode: "0644"'],
-    [inSpec(file), 'mode: 493', 'mode: "0755"'],
-    [inSpec(file), 'mode: 384', 'mode: "0600"'],
     [inSpec(file), 'mode: 644', 'mode: "644"'],
     [inSpec(file), 'mode: 400', 'mode: "400"'],
     [inSpec(file), 'mode: 0420', 'mode: "0420"'],
     [inSpec(file), 'mode: 0o640', 'mode: "0640"'],
     [inSpec(file), 'mode: rw-r-----', 'mode: "0640"'],
-    [inSpec(file), 'owner: syslog', 'owner: syslog:root'],
-    [inSpec(file), 'roles: master', 'roles: [ control-plane ]'],
     [hold, 'holdSeconds: 6s', 'holdSeconds: 6'],
     [hold, 'holdSeconds: 1m30s', 'holdSeconds: 90'],
     [inSpec(bgp), 'localASN: AS65001', 'localASN: 65001'],
-    [inSpec(bgp), 'localASN: 1.10', 'localASN: 65546'],
-    [inSpec(version), 'version: 1.20', 'version: 1.20.0'],
-    [inSpec(version), 'version: ^4.2.1', 'version: 4.2.1'],
-    [inSpec(chart), 'timeout: 300', 'timeout: 300s'],
     [inSpec(chart), 'timeout: 1h30m', 'timeout: 90m'],
     [inSpec(chart), 'timeout: 5 minutes', 'timeout: 5m'],
-    [inSpec((field) => chart(`version: 1.0.0, ${field}`)), 'repository: a.io/b', 'repository: https://a.io/b'],
-    [inSpec((field) => bucket(`bucket: abc, ${field}`)), 'endpoint: s3.a.io', 'endpoint: https://s3.a.io'],
-    [inSpec((field) => bucket(`endpoint: https://a.io, ${field}`)), 'bucket: s3://mine/', 'bucket: mine'],
     [below('storage'), 'keepDeleted: 30 days', 'keepDeleted: 30d'],
-    [below('storage'), 'keepDeleted: 30', 'keepDeleted: 30d'],
-    [below('fencing'), 'agent: redfish', 'agent: fence_redfish'],
     [clusterText, 'monitoring: false', 'monitoring: { enabled: false }'],
     [clusterText, 'gateway: { enabled: false }', 'gateway: false'],
     [clusterText, 'gateway: disabled', 'gateway: false'],
     [clusterText, 'failover: [default]', 'failover: default'],
-    [clusterText, 'timeFactor: 2x', 'timeFactor: 2'],
     [below('networking'), 'dnsDomain: K8s.Corp.', 'dnsDomain: k8s.corp'],
     [inSpec((name) => `certSANs: ["${name}"]`), 'https://API.a.io:6443', 'api.a.io'],
     [local, 'cpus: 1500m', 'cpus: 1.5'],
-    [local, 'memory: 6', 'memory: 6GiB'],
-    [local, 'memory: 6144', 'memory: 6144MiB'],
-    [(field: string) => worker(`local: {}, ${field}`), 'role: agent', 'role: worker'],
     [
       (field: string) => worker(`role: worker, local: {}, ${field}`),
       'taints: gpu=a100:NoSchedule',
       'taints: [ { key: gpu, value: a100, effect: NoSchedule } ]',
     ],
   ])('%#: keeps its meaning', (textWith, wrong, right) => {
-    const fixes = problemsOf(textWith(wrong)).map(({ fix }) => fix.replace(/^[^:]+: |; this is .*/g, ''));
+    const fixes = problemsOf(textWith(wrong)).map(({ fix }) => fix.replace(/^[^:]+: /, ''));
     expect(fixes).toEqual([right]);
     expect(said(textWith(right))).toEqual([]);
+  });
+
+  it.each([
+    [inSpec(file), 'mode: 420'],
+    [inSpec(file), 'mode: 493'],
+    [inSpec(file), 'mode: 384'],
+    [inSpec(file), 'owner: syslog'],
+    [inSpec(file), 'roles: master'],
+    [inSpec(bgp), 'localASN: 1.10'],
+    [inSpec(version), 'version: 1.20'],
+    [inSpec(version), 'version: ^4.2.1'],
+    [inSpec(chart), 'timeout: 300'],
+    [inSpec((field) => chart(`version: 1.0.0, ${field}`)), 'repository: a.io/b'],
+    [inSpec((field) => bucket(`bucket: abc, ${field}`)), 'endpoint: s3.a.io'],
+    [inSpec((field) => bucket(`endpoint: https://a.io, ${field}`)), 'bucket: s3://mine/'],
+    [below('storage'), 'keepDeleted: 30'],
+    [below('fencing'), 'agent: redfish'],
+    [clusterText, 'timeFactor: 2x'],
+    [local, 'memory: 6'],
+    [local, 'memory: 6144'],
+    [(field: string) => worker(`local: {}, ${field}`), 'role: agent'],
+  ])('%#: is a rule where a value would be a guess', (textWith, wrong) => {
+    expect(problemsOf(textWith(wrong)).map(({ fix }) => fix)).toEqual([
+      expect.not.stringContaining(`${wrong.split(' ')[0]} `),
+    ]);
   });
 
   it.each([
@@ -71,8 +78,8 @@ describe('the fix of a value', () => {
     [hold('holdSeconds: 500ms'), 'write a whole number from 3 to 65535'],
     [clusterText('failover: slow'), 'write one of: default, fast'],
     [clusterText('gateway: traefik'), 'write true or false'],
-    [inSpec(version)('version: latest'), 'write your value in this form'],
-    [below('storage')('keepDeleted: 1M'), 'write your value in this form'],
+    [inSpec(version)('version: latest'), 'in a form such as'],
+    [below('storage')('keepDeleted: 1M'), 'in a form such as'],
     [inSpec(file)('mode: "420"'), 'write "0644", or "0420" to keep this mode'],
   ])('%#: offers no other value if it cannot tell', (text, words) => {
     expect(said(text)).toEqual([expect.stringContaining(words)]);

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
-import { formatProblem, type SpecProblem } from '../../../src/spec/problem.ts';
+import { formatReport, type SpecProblem } from '../../../src/spec/problem.ts';
 
 const FIXTURES = join(import.meta.dirname, 'fixtures');
 const golden = (name: string) => join(import.meta.dirname, '../../golden/spec', name);
@@ -79,7 +79,9 @@ describe('reports about wrong files', () => {
 
   it('puts the caret under the wrong value, after tabs too', () => {
     const problem: SpecProblem = { kind: 'invalid', path: 'a', line: 1, column: 4, length: 3, message: 'm', fix: 'f' };
-    expect(formatProblem('c.yaml', 'a:\tabc\n', problem)).toBe('c.yaml:1:4: m\n   1 | a: abc\n     |    ^~~\n  fix: f');
+    expect(formatReport('c.yaml', 'a:\tabc\n', [problem])).toContain(
+      'c.yaml:1:4: m\n   1 | a: abc\n     |    ^~~\n  fix: f',
+    );
   });
 });
 

@@ -6,6 +6,7 @@ import { followFlows, readFlows, type UnreachableNode } from '../../../cluster/c
 import { type FlowPrinter, openPrinter } from '../../../cluster/cilium/hubble/print.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
+import { ownSequences } from '../../../core/terminal/escape.ts';
 import { wantsColour } from '../../../core/terminal/style.ts';
 import type { CommandDefinition, Invocation, Session } from '../../command.ts';
 import { abortOnSignals } from '../../signals.ts';
@@ -63,7 +64,7 @@ function outputOf(
   }
   const { isTTY = false } = io.stdout;
   const colour = wantsColour({ isTTY, env: io.env, flag: options.color }) ? ['--color=always'] : [];
-  return openPrinter(ctx, hubble, [...colour, ...printing], (chunk) => io.stdout.write(chunk.toString()));
+  return openPrinter(ctx, hubble, [...colour, ...printing], (chunk) => io.stdout.write(ownColours(chunk.toString())));
 }
 
 async function list(ctx: Context, hubble: Hubble, asked: ObserveRequest, output: Output): Promise<number> {
@@ -93,3 +94,7 @@ async function follow(ctx: Context, hubble: Hubble, asked: ObserveRequest, outpu
   await Promise.race([followFlows(ctx, hubble, asked, { onFlows: output.print, onUnreachable }), failed]);
   return FAMILIES.aborted;
 }
+
+/** Hubble colours its lines itself. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: a colour begins with ESC
+const ownColours = (text: string): string => text.replace(/\u001b\[[\d;]*m/g, ownSequences);

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
 import { findManualChanges } from '../../../change/files/by-hand/find.ts';
 import { mergeChanges, type SettingsImport, type UnimportedChange } from '../../../change/files/by-hand/merge.ts';
@@ -6,13 +5,13 @@ import { machineNamed, openCluster } from '../../../change/open/open-cluster.ts'
 import type { FleetOptions } from '../../../change/open/open-fleet.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import { decodeText } from '../../../core/files/user-text.ts';
 import { writeYaml } from '../../../core/formats/yaml.ts';
 import { hideSecrets } from '../../../core/secrets/secret-patterns.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { KUBELET_DEFAULTS_PATH } from '../../../node/kubelet/kubelet.ts';
 import { CLUSTER_FILE_PATH } from '../../../node/paths.ts';
+import { readSpecFile } from '../../../spec/load.ts';
 import { formatPath } from '../../../spec/problem.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { editSpecFile } from '../../../spec/yaml/edit.ts';
@@ -71,7 +70,7 @@ export async function findSettings(
   const wanted = machines.length === 0 ? spec.machines.map(({ name }) => name) : machines;
   const read = wanted.filter((name) => opened.observed.machines[name]?.facts !== undefined);
   const changes = await findManualChanges(ctx, opened, read);
-  const { settings: edits, left, warnings } = mergeChanges(spec, read, changes, decodeText(await readFile(file)).text);
+  const { settings: edits, left, warnings } = mergeChanges(spec, read, changes, await readSpecFile(file));
   const overriding = changes.filter(({ path }) => path === KUBELET_DEFAULTS_PATH).map(({ machine }) => machine);
   const notes = [
     ...warnings.map(({ path, message }) => `${path}: ${message}`),

@@ -1,4 +1,4 @@
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
 import { initialClusterYaml } from '../../../cloud/first-file.ts';
 import {
@@ -15,12 +15,11 @@ import type { TerraformOutputs, TerraformPlan } from '../../../cloud/terraform.t
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../../core/errors.ts';
 import { replaceUserFile } from '../../../core/files/atomic-file.ts';
-import { decodeText } from '../../../core/files/user-text.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { shellJoin } from '../../../core/text.ts';
 import { throwIfAborted } from '../../../core/time/wait.ts';
 import { listNames } from '../../../spec/checks/view.ts';
-import { loadSpec, parseSpec } from '../../../spec/load.ts';
+import { loadSpec, parseSpec, readSpecFile } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { rewriteSpecFile, valueAt } from '../../../spec/yaml/edit.ts';
 import { ownValue } from '../../../spec/yaml/values.ts';
@@ -106,7 +105,7 @@ export async function importTerraform(
 
 async function importMachines(work: Import, outputs: TerraformOutputs): Promise<Result> {
   const { spec } = await loadSpec(work.file);
-  const { text } = decodeText(await readFile(work.file));
+  const text = await readSpecFile(work.file);
   refuseLocal(spec, work);
   refuseOtherCluster(spec, text, outputs, work);
   const { found, notes: sshNotes } = await withAliases(work.session.ctx, outputs, spec.machines);
@@ -216,7 +215,7 @@ async function write(work: Import, spec: ClusterSpec, { next, edit, ...outcome }
     return { data: report, text: (theme) => renderImport(report, theme) };
   };
   const change = edit ?? ((text: string) => withChanges(text, spec, changes));
-  const { text } = decodeText(await readFile(file));
+  const text = await readSpecFile(file);
   if (change(text) === text) return result(false);
   // Throws SPEC_INVALID before anything is written.
   parseSpec(change(text), `${file} with Terraform's machines`);

@@ -1,10 +1,12 @@
 // The mesh's CA on the operator's host, and the Secrets that hold it and its certificates in the cluster.
+
 import { createPrivateKey } from 'node:crypto';
-import { mkdir, readFile, stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { hasCode, messageOf, QuorateError } from '../../../core/errors.ts';
 import { createFile } from '../../../core/files/atomic-file.ts';
 import { expandHome } from '../../../core/files/paths.ts';
+import { readUserText } from '../../../core/files/user-file.ts';
 import { shellJoin } from '../../../core/text.ts';
 import { createCa, importSigningKey, type KeyPair } from '../../../pki/certificate.ts';
 import { certificatesIn, parseCertificate } from '../../../pki/inspect.ts';
@@ -26,7 +28,7 @@ export async function readCaFile(file: string): Promise<KeyPair | undefined> {
     new QuorateError('CREDENTIALS_UNREADABLE', `cannot use ${file} as the mesh's CA: ${why}`, { hint });
   let ca: KeyPair;
   try {
-    ca = await parseCa(await readFile(path, 'utf8'));
+    ca = await parseCa(await readUserText(path));
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return undefined;
     throw unusable(messageOf(error), 'put a CA certificate and its key into the file, both as PEM');

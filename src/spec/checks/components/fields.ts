@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { assignment, parseKeyValuePairs, removalFix, valuesByName, withDroppedFields } from '../../mistakes/fixes.ts';
 import { didYouMean } from '../../mistakes/suggest.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
-import { describeValue } from '../../shape.ts';
+import { choiceRule, describeValue } from '../../shape.ts';
 import { kindNamed } from '../../upstream/kinds.ts';
 import { fieldOfFlag, flagAsField, readFlagValue } from '../../upstream/kubelet-flags.ts';
 import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
@@ -41,13 +41,8 @@ export function* checkValue(value: unknown, kind: string, place: Place): Iterabl
     const known = namesIn(UPSTREAM.enums[kind], minor);
     // Go reads an empty text as the default.
     if (value === '' || known.includes(String(value))) return;
-    const meant = didYouMean(String(value), known);
     const message = `${formatPath(path)} must be one of ${known.join(', ')}, not ${describeValue(value)}`;
-    yield invalid(
-      path,
-      message,
-      `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? known[0])}`,
-    );
+    yield invalid(path, message, choiceRule(value, known));
   } else yield* checkScalar(value, kind, path);
 }
 
@@ -62,24 +57,16 @@ function* checkScalar(value: unknown, name: string, path: SpecPath): Iterable<Sp
   const kind = kindNamed(name);
   if (kind === undefined || kind.accepts(value)) return;
   const meant = isScalar(value) ? kind.repair?.(String(value)) : undefined;
-  yield wrongType(value, kind.what, path, meant, kind.example);
+  yield wrongType(value, kind.what, path, meant);
 }
 
-export function wrongType(
-  value: unknown,
-  what: string,
-  path: SpecPath,
-  meant?: unknown,
-  example?: unknown,
-): SpecFinding {
+export function wrongType(value: unknown, what: string, path: SpecPath, meant?: unknown): SpecFinding {
   const found =
     typeof value === 'number' || typeof value === 'boolean' ? `the ${typeof value} ${value}` : describeValue(value);
-  const instead =
-    example === undefined ? 'see the Kubernetes reference' : `write, for example: ${assignment(path, example)}`;
   return invalid(
     path,
     `${formatPath(path)} must be ${what}, not ${found}`,
-    meant === undefined ? instead : `write: ${assignment(path, meant)}`,
+    meant === undefined ? `write ${what}` : `write: ${assignment(path, meant)}`,
   );
 }
 

@@ -98,17 +98,17 @@ export function* checkArgument(component: string, value: unknown, type: string, 
   for (const item of Array.isArray(value) ? value : [value]) {
     if (isScalar(item) && (kind === undefined || kind.pattern.test(String(item)))) continue;
     const meant = isScalar(item) ? (kind?.repair?.(String(item)) ?? bytesOf(path, String(item))) : undefined;
-    const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? kind?.example ?? 'value')}`;
+    const rule = isInBytes(path) ? 'the number of bytes, without a unit' : (kind?.what ?? 'text');
+    const fix = meant === undefined ? `write ${rule}` : `write: ${assignment(path, meant)}`;
     yield invalid(path, `${formatPath(path)} must be ${kind?.what ?? 'text'}, not ${describeValue(item)}`, fix);
   }
 }
 
-/** A flag for bytes takes no unit. Its author means mebibytes by m. */
+const isInBytes = (path: SpecPath): boolean => /-bytes\b/.test(String(path.at(-1)));
+
+/** A flag for bytes takes no unit. */
 function bytesOf(path: SpecPath, text: string): number | undefined {
-  if (!/-bytes\b/.test(String(path.at(-1)))) return undefined;
-  const quantity = text.replace(/\s*([kmgt])(?:i?b)?$/i, (unit, letter: string) =>
-    /^[kMGT]$/.test(unit) ? unit : `${letter.toUpperCase()}i`,
-  );
-  const bytes = parseQuantity(quantity);
-  return bytes !== undefined && bytes >= 1 ? Math.round(bytes) : undefined;
+  const bytes = isInBytes(path) ? parseQuantity(kindNamed('quantity')?.repair?.(text) ?? text) : undefined;
+  // To Docker and Java, m is a mebibyte.
+  return Number.isSafeInteger(bytes) && !/[num]$/.test(text) ? bytes : undefined;
 }

@@ -5,6 +5,7 @@ import { assignment } from '../../mistakes/fixes.ts';
 import { didYouMean } from '../../mistakes/suggest.ts';
 import { formatPath, invalid, type SpecFinding } from '../../problem.ts';
 import { NO_SHUTDOWN } from '../../settings/kubelet-values.ts';
+import { choiceRule } from '../../shape.ts';
 import { durationMs, kindNamed, parseQuantity } from '../../upstream/kinds.ts';
 import { type Fields, isMap, isScalar, ownValue } from '../../yaml/values.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -40,8 +41,7 @@ function* checkChoices({ config, placeOf }: NodeSettings): Iterable<SpecFinding>
     const value = ownValue(config, [field, ...inner]);
     if (typeof value !== 'string' || value === '' || known.includes(value)) continue;
     const path = [...placeOf(field), ...inner];
-    const meant = didYouMean(value, known);
-    const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? known[0])}`;
+    const fix = choiceRule(value, known);
     yield invalid(path, `${formatPath(path)} must be one of ${known.join(', ')}, not "${value}"`, fix);
   }
 }
@@ -63,7 +63,10 @@ function* checkAmounts({ config, placeOf }: NodeSettings): Iterable<SpecFinding>
       continue;
     const meant = kindNamed('quantity')?.repair?.(value);
     const example = path.at(-1) === 'cpu' ? '500m' : '512Mi';
-    const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? example)}`;
+    const fix =
+      meant === undefined
+        ? 'write a number, with a unit of Kubernetes if it needs one'
+        : `write: ${assignment(path, meant)}`;
     yield invalid(path, `${formatPath(path)} must be an amount such as ${example}, not "${value}"`, fix);
   }
 }

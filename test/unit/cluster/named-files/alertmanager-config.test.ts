@@ -24,7 +24,6 @@ describe('an alertmanager.yml', () => {
   it.each([
     ['as it is', TEXT],
     ['of Windows', `\uFEFF${TEXT.replaceAll('\n', '\r\n')}`],
-    ['of PowerShell', Buffer.from(`\uFEFF${TEXT.replaceAll('\n', '\r\n')}`, 'utf16le')],
   ])('reads the same %s', async (_, content) => {
     expect(await read(content)).toEqual({ text: TEXT, sha256: expect.any(String) });
   });
@@ -35,13 +34,13 @@ describe('an alertmanager.yml', () => {
   });
 
   it.each([
-    ['a value in an old code page', Buffer.from("route:\n  receiver: '#Zoë'\n", 'latin1'), 'line 2 is not UTF-8 text'],
-    ['a tab', 'route:\n\treceiver: a\n', 'line 2: Tabs are not allowed as indentation'],
     [
-      'spaces of a web page',
-      'route:\n\u00A0\u00A0receiver: a\n',
-      'line 2 has a non-breaking space (U+00A0) in column 1',
+      'a value in an old code page',
+      Buffer.from("route:\n  receiver: '#Zoë'\n", 'latin1'),
+      'line 2: the text is not UTF-8',
     ],
+    ['a tab', 'route:\n\treceiver: a\n', 'line 2: Tabs are not allowed as indentation'],
+    ['spaces of a web page', 'route:\n\u00A0\u00A0receiver: a\n', 'line 2 has the invisible character U+00A0'],
     ['nothing but a comment', '# later\n', 'it is empty'],
     ['a missing bracket', 'route: { receiver: a\n', 'line 2: '],
   ])('is refused for %s', async (_, content, reason) => {

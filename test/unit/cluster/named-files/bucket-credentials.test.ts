@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readCa, readCredentials } from '../../../../src/cluster/named-files/bucket-credentials.ts';
-import { encodeText } from '../../../../src/core/files/user-text.ts';
 import { createCa } from '../../../../src/pki/certificate.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 
@@ -35,9 +34,7 @@ describe('credentials', () => {
   ])('are read %s', async (_how, text) => {
     expect(await read(text)).toBe(FOUND);
     expect(await read(text.replaceAll('\n', '\r\n'))).toBe(FOUND);
-    for (const encoding of ['utf-8-bom', 'utf-16le-bom', 'utf-16le', 'utf-16be-bom'] as const) {
-      expect(await read(encodeText({ text, encoding }))).toBe(FOUND);
-    }
+    expect(await read(`\uFEFF${text}`)).toBe(FOUND);
   });
 
   it('are none in an empty file, for machines with a role of their own', async () => {
@@ -91,7 +88,7 @@ describe('a private CA', () => {
     for (const content of [
       pem,
       `${pem}\n${pem}\n`.replaceAll('\n', '\r\n'),
-      encodeText({ text: pem, encoding: 'utf-16le-bom' }),
+      Buffer.from(`friendlyName: Zoë\n${pem}`, 'latin1'),
       Buffer.from(pem.replace(/-----.*-----/g, ''), 'base64'),
     ]) {
       writeFileSync(path, content);
@@ -103,6 +100,6 @@ describe('a private CA', () => {
   it('fails to load from a file that is missing or is not a certificate', async () => {
     await expect(caBundle()).rejects.toThrow(/there is no such file/);
     writeFileSync(path, 'text');
-    await expect(caBundle()).rejects.toMatchObject({ message: `${path} contains no certificate` });
+    await expect(caBundle()).rejects.toMatchObject({ message: `${path} has no certificate` });
   });
 });

@@ -69,7 +69,7 @@ describe('settings with which no kubelet starts', () => {
     ['topologyManagerPolicy: single-numa', 'must be one of none'],
     ['evictionSoft: { memory.available: 1Gi }', 'needs a grace period'],
     ['evictionHard: { memory.availabel: 1Gi }', 'no eviction signal'],
-    ['systemReserved: { memory: 1GB }', 'must be an amount'],
+    ['systemReserved: { memory: 1GiB }', 'must be an amount'],
     ['enforceNodeAllocatable: [pods, kube-reserved]', 'needs kubeReservedCgroup'],
     ['cgroupsPerQOS: false', 'enforceNodeAllocatable must be empty'],
     ['imageGCHighThresholdPercent: 70', 'imageGCLowThresholdPercent 80 must be less'],

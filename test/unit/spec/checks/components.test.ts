@@ -59,11 +59,7 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
     'must be a duration such as 30s or 1h30m, not "2 hours"',
     'write: event-ttl: 2h',
   ],
-  [
-    'apiServer: { extraArgs: { audit-log-maxage: 90d } }',
-    'must be a whole number',
-    'write, for example: audit-log-maxage: 10',
-  ],
+  ['apiServer: { extraArgs: { audit-log-maxage: 90d } }', 'must be a whole number', 'write a whole number'],
   [
     'apiServer: { extraArgs: { service-cluster-ip-range: 10.96.0.0/12 } }',
     'networking.serviceSubnet sets this value',
@@ -109,7 +105,7 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
   [
     'apiServer: { auditPolicy: { rules: [{ level: metadata }] } }',
     'must be one of Metadata, None',
-    'write: level: Metadata',
+    'did you mean the value Metadata?',
   ],
   [
     'controllerManager: { extraArgs: { pod-eviction-timeout: 2m } }',
@@ -150,7 +146,7 @@ const MISTAKES: readonly (readonly [string, string, string])[] = [
   [
     'scheduler: { configuration: { profiles: [{ pluginConfig: [{ name: NodeResourcesFit, args: { scoringStrategy: { type: MostAllocate } } }] }] } }',
     'must be one of LeastAllocated, MostAllocated, RequestedToCapacityRatio',
-    'write: type: MostAllocated',
+    'did you mean the value MostAllocated?',
   ],
 ];
 

@@ -118,7 +118,6 @@ const NAMED: readonly (readonly [string, string])[] = [
   ['kubelet: { maxPods: 90, extraArgs: { max-pods: 91 } }', 'maxPods: 90 (max-pods replaces it)'],
   ['kubelet: { extraArgs: { max-pods: many } }', 'max-pods: many (its value does not fit the field maxPods)'],
   ['apiServer: { extraArgs: { event-ttl: [1h, 2h] } }', 'write: event-ttl: 2h; this leaves out 1h'],
-  ['networking: { podSubnet: "10.1.0.0/16,10.2.0.0/16" }', 'this leaves out 10.2.0.0/16'],
   ['plugins: { metallb: true, ingress: nginx }', 'remove it with its fields (metallb, ingress)'],
 ];
 

@@ -47,7 +47,7 @@ describe("a chart's inline values", () => {
     ['a: !!binary aGk=', 'a begins with !'],
     ['a: { ports: 80,443 }', 'ends at its first comma'],
     ['resources: { limits: { cpu: 500m, memory: 512m } }', 'reads as 0.512 bytes | write: memory: 512Mi'],
-    ['persistence: { size: 0.5 }', 'size: 0.5Gi'],
+    ['persistence: { size: 0.5 }', 'write the amount with its unit'],
   ])('get one error for %s', (text, words) => {
     expect(said(text)).toEqual([expect.stringContaining(words)]);
     expect(inlineValues(text).warnings[0]?.code).toBe('SPEC_INVALID');
@@ -135,9 +135,8 @@ describe('an amount of bytes', () => {
 
   it.each([
     ['8Gi', 8 * 2 ** 30],
-    ['8 GB', 8 * 2 ** 30],
+    ['8 GiB', 8 * 2 ** 30],
     ['8G', 8e9],
-    ['512m', 2 ** 29],
   ])('of %s in a flag without units becomes %i', (amount, bytes) => {
     const fileWith = (quota: unknown) => clusterWith({ etcd: { extraArgs: { 'quota-backend-bytes': quota } } });
     expect(followFixes(fileWith(amount)).file).toEqual(fileWith(bytes));

@@ -2,7 +2,6 @@
 import { chmodSync, lstatSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { decodeText, type Encoding, encodeText } from '../../../../src/core/files/user-text.ts';
 import { parseYamlData, rewriteKubernetesVersion, withValues } from '../../../../src/spec/yaml/edit.ts';
 import { useDirectory } from '../../../helpers/system/directory.ts';
 
@@ -15,17 +14,16 @@ spec:
 const directory = useDirectory();
 
 describe('the version in cluster.yaml', () => {
-  it.each<[Encoding, string]>([
-    ['utf-8', '\n'],
-    ['utf-8-bom', '\r\n'],
-    ['utf-16le-bom', '\r\n'],
-    ['utf-16be', '\r'],
-  ])('changes alone in a file in %s with lines that end with %j', async (encoding, end) => {
+  it.each([
+    ['', '\n'],
+    ['\uFEFF', '\r\n'],
+    ['', '\r'],
+  ])('changes alone in a file that begins with %j, with lines that end with %j', async (mark, end) => {
     const file = join(directory, 'cluster.yaml');
-    const text = TEXT.replaceAll('\n', end);
-    writeFileSync(file, encodeText({ text, encoding }));
+    const text = mark + TEXT.replaceAll('\n', end);
+    writeFileSync(file, text);
     await rewriteKubernetesVersion(file, 'v1.36.3');
-    expect(decodeText(readFileSync(file))).toEqual({ text: text.replace('v1.36.1', 'v1.36.3'), encoding });
+    expect(readFileSync(file, 'utf8')).toBe(text.replace('v1.36.1', 'v1.36.3'));
   });
 
   it.each(['"v1.36.1"', "'1.36.1'", '&version v1.36.1', '*other'])('replaces %s', async (written) => {

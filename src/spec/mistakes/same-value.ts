@@ -1,31 +1,31 @@
-// Guesses the value that the author of an invalid one meant. A guess counts only if the field accepts it.
+// Spells a value as its field needs it: 1h30m as 90m. It never guesses a unit, a scheme or another word.
 import { type JsonSchema, schemaAt } from '../json-schema.ts';
 import type { SpecPath } from '../problem.ts';
 import { kindNamed } from '../upstream/kinds.ts';
 import { isMap, isScalar } from '../yaml/values.ts';
 
-/** `written` is a value without quotes as in the file. Undefined if no guess fits. */
-export function meantValue(path: SpecPath, value: unknown, written?: string): unknown {
-  return guess(schemaAt(path), String(path.findLast((step) => typeof step === 'string')), written ?? value);
+/** `written` is a value without quotes as in the file. Undefined if the field accepts no spelling. */
+export function sameValue(path: SpecPath, value: unknown, written?: string): unknown {
+  return respell(schemaAt(path), String(path.findLast((step) => typeof step === 'string')), written ?? value);
 }
 
-function guess(schema: JsonSchema | undefined, key: string, value: unknown): unknown {
+function respell(schema: JsonSchema | undefined, key: string, value: unknown): unknown {
   if (schema === undefined) return undefined;
-  return [...guesses(schema, key, value)].find((one) => one !== undefined && fits(schema, one));
+  return [...respellings(schema, key, value)].find((one) => one !== undefined && fits(schema, one));
 }
 
-function* guesses(schema: JsonSchema, key: string, value: unknown): Iterable<unknown> {
-  for (const choice of schema.anyOf ?? []) yield guess(choice, key, value);
-  if (Array.isArray(value) && value.length === 1 && isScalar(value[0])) yield guess(schema, key, value[0]);
+function* respellings(schema: JsonSchema, key: string, value: unknown): Iterable<unknown> {
+  for (const choice of schema.anyOf ?? []) yield respell(choice, key, value);
+  if (Array.isArray(value) && value.length === 1 && isScalar(value[0])) yield respell(schema, key, value[0]);
   if (isMap(value) && Object.keys(value).join() === 'enabled' && isScalar(value.enabled))
-    yield guess(schema, key, value.enabled);
+    yield respell(schema, key, value.enabled);
   if (!isScalar(value)) return;
   const text = String(value).trim();
   if (schema.type === 'boolean') yield booleanOf(text);
   if (schema.type === 'integer' || schema.type === 'number') yield numberOf(key, text);
-  if (schema.type === 'string') yield* spellings(key, text);
+  if (schema.type === 'string') yield* spellings(schema, key, text);
   if (schema.type === 'object') yield* [{ enabled: booleanOf(text) }, SHORT_FORMS[key]?.(text)];
-  if (schema.type === 'array') yield text.split(/[\s,]+/).map((part) => guess(schema.items, key, part));
+  if (schema.type === 'array') yield text.split(/[\s,]+/).map((part) => respell(schema.items, key, part));
 }
 
 function fits(schema: JsonSchema, value: unknown): boolean {
@@ -53,11 +53,8 @@ function numberOf(key: string, text: string): number | undefined {
   const seconds = secondsOf(plain);
   if (seconds !== undefined && /(?:Seconds|Ms)$/.test(key)) return key.endsWith('Ms') ? seconds * 1000 : seconds;
   if (key === 'cpus' && /^\d+m$/.test(plain)) return Number.parseInt(plain, 10) / 1000;
-  // RFC 5396 writes AS 65546 as 1.10.
-  const [, high = '0', low] = (/asn$/i.test(key) ? /^(?:AS ?)?(?:(\d+)\.)?(\d+)$/i.exec(plain) : null) ?? [];
-  if (low !== undefined) return Number(high) * 65_536 + Number(low);
-  const [, number] = /^:?(\d+(?:\.\d+)?)(?:x|\/tcp|\/udp)?$/i.exec(plain) ?? [];
-  return number === undefined ? undefined : Number(number);
+  const digits = /asn$/i.test(key) ? plain.replace(/^AS ?(?=\d+$)/i, '') : plain;
+  return /^\d+(?:\.\d+)?$/.test(digits) ? Number(digits) : undefined;
 }
 
 const UNITS: readonly (readonly [letter: string, words: RegExp, seconds: number])[] = [
@@ -77,34 +74,20 @@ function secondsOf(text: string): number | undefined {
   return text !== '' && parts.map(([whole]) => whole).join('') === text && !Number.isNaN(seconds) ? seconds : undefined;
 }
 
-/** What other tools call these values. */
-const SYNONYMS: Readonly<Record<string, string>> = {
-  master: 'control-plane',
-  server: 'control-plane',
-  controller: 'control-plane',
-  agent: 'worker',
-  node: 'worker',
-  lb: 'loadbalancer',
-  vxlan: 'tunnel',
-};
-
-function* spellings(key: string, text: string): Iterable<string | undefined> {
+function* spellings(schema: JsonSchema, key: string, text: string): Iterable<string | undefined> {
   if (key === 'mode') return yield modeOf(text);
   // A capital M can be a month, or megabytes.
   if (/^\d+M$/.test(text)) return;
-  yield* [text, text.toLowerCase(), text.replace(/\/+$/, ''), text.replace(/^\/+|\/+$/g, '')];
-  if (key === 'role' || key === 'roles' || key === 'routing') yield SYNONYMS[text.toLowerCase()];
+  yield text;
+  yield schema.enum?.find((choice) => choice.toLowerCase() === text.toLowerCase());
+  yield text.replace(/(?<=[^/])\/+$/, '');
+  yield text.replace(/^([\d.]+) ?([mg])ib?$/i, (_, amount, unit: string) => `${amount}${unit.toUpperCase()}i`);
+  // As in bytes.ts: nobody means thousandths of a byte.
+  if (key === 'memoryLimit') yield text.replace(/^(\d+)m$/, '$1Mi');
   const seconds = secondsOf(text);
-  if (seconds !== undefined) yield text.toLowerCase().replace(/^(\d+) ?([wdhs]|m(?!s))[a-z]*$/, '$1$2');
-  if (seconds !== undefined) yield* UNITS.map(([letter, , size]) => `${seconds / size}${letter}`);
-  // 1.20, ^1.20.3 and 1.20.x, as the first version that they allow.
-  const [, start, patch = '.0'] = /^[\^~=]? ?(v?\d+\.\d+)(?:(\.\d+)|\.[x*])?$/.exec(text) ?? [];
-  if (start !== undefined && key !== 'kubernetesVersion') yield start + patch;
-  if (/^[\w-]+(?:\.[\w-]+)+(?:[:/]|$)/.test(text) && key !== 'path') yield `https://${text.replace(/\/+$/, '')}`;
-  if (key !== 'repository') yield /^(?:https?|s3):\/\/([^/]+)\/?$/.exec(text)?.[1];
-  if (key === 'agent') yield `fence_${text}`;
-  if (key === 'owner') yield text.includes(':') ? undefined : `${text}:root`;
-  if (key === 'names') yield text.replace(/\.ko$/, '');
+  if (seconds === undefined) return;
+  yield text.toLowerCase().replace(/^(\d+) ?([wdhs]|m(?!s))[a-z]*$/, '$1$2');
+  yield* UNITS.map(([letter, , size]) => `${seconds / size}${letter}`);
 }
 
 /** The owner can read, and nobody has a permission that the class before lacks. */
@@ -121,9 +104,10 @@ export function decimalMode(digits: string): string | undefined {
     : undefined;
 }
 
-function modeOf(text: string): string {
+/** Undefined for digits that can be octal or decimal. */
+function modeOf(text: string): string | undefined {
   const [, letters] = /^-?((?:[r-][w-][x-]){3})$/.exec(text) ?? [];
-  if (letters === undefined) return decimalMode(text) ?? text.replace(/^0o|^00(?=\d{3}$)/, '0');
+  if (letters === undefined) return decimalMode(text) ? undefined : text.replace(/^0o|^00(?=\d{3}$)/, '0');
   const bits = letters.replace(/[rwx]/g, '1').replaceAll('-', '0');
   return `0${Number.parseInt(bits, 2).toString(8).padStart(3, '0')}`;
 }
