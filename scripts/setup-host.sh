@@ -49,6 +49,8 @@ ipmitool             ipmitool
 nmap                 nmap
 pebble               pebble
 psql                 postgresql-client
+python3              python3
+rsync                rsync
 strace               strace
 telnet               telnet
 mkfs.btrfs           btrfs-progs

@@ -92,6 +92,10 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/life adopt/joins',
     never: "adopted: cri-dockerd, joins with external etcd, copies of keepalived's static pod",
   },
+  'local volumes that move': {
+    ssh: 'clusters/volume-moves',
+    never: 'adopted clusters; with CloudNativePG or a replicated database',
+  },
   '`machine replace`': {
     local: 'clusters/settings',
     ssh: `${life('replace')} ${changes('replace-holder')} clusters/subnets clusters/cut-off-worker`,

@@ -64,6 +64,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/up': `${CHANGES} ${PHASES}`,
   'src/change/upgrade/stage': 'life/years adopt/stages',
   'src/change/volumes': `${CHANGES} ${PHASES} clusters/reboot clusters/volumes`,
+  'src/change/volumes/move': 'clusters/volume-moves contract/volume-copy main',
   'src/charts': 'clusters/addons clusters/volumes contract/helm',
   'src/cli': 'main manual install look',
   'src/cloud': 'clusters/terraform aws',

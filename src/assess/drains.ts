@@ -15,6 +15,8 @@ import { type Cluster, servingPods } from './model/cluster.ts';
 import { scenarioOf, simulate } from './model/failures/failures.ts';
 import { memberSetOf, neededBy } from './model/patterns.ts';
 import { poolOf } from './model/scheduler/pools.ts';
+import { withUnpinned } from './pinned-pods.ts';
+import type { Recording } from './recording.ts';
 import { isOutage, listOf, objectName, outcomeOf, reasonOf } from './report/words.ts';
 
 /** All texts are safe for a terminal. */
@@ -37,7 +39,8 @@ const NOT_WORKLOADS = /^(Service|Job|CronJob|Pod)$/;
 /** A plan has one client, so all its drains share one recording. */
 const clusters = new WeakMap<KubeClient, Promise<Cluster>>();
 
-async function readCluster(ctx: Context, kube: KubeClient): Promise<Cluster> {
+/** Throws unless it has the nodes, the pods and the Services. */
+export async function readRecording(ctx: Context, kube: KubeClient): Promise<Recording> {
   const timeout = scaledTimeout(DEADLINE_MS);
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, timeout.signal]) };
   const recording = await recordCluster(own, async () => kube).finally(timeout.end);
@@ -45,7 +48,7 @@ async function readCluster(ctx: Context, kube: KubeClient): Promise<Cluster> {
     const listed = recording.objects[kind];
     if (!listed?.seen) throw new Error(`could not list ${kind}: ${listed?.detail}`);
   }
-  return buildModel(recording);
+  return recording;
 }
 
 export interface DrainConditions {
@@ -53,6 +56,8 @@ export interface DrainConditions {
   readonly isPaced?: boolean;
   /** Nodes that stay drained meanwhile. */
   readonly others?: readonly string[];
+  /** PersistentVolumes that move with their pods. */
+  readonly moving?: readonly string[];
 }
 
 /** With the pods where they are. Throws only ABORTED. */
@@ -60,12 +65,13 @@ export async function forecastDrain(
   ctx: Context,
   kube: KubeClient,
   node: string,
-  { isPaced = false, others = [] }: DrainConditions = {},
+  { isPaced = false, others = [], moving = [] }: DrainConditions = {},
 ): Promise<DrainForecast> {
-  const reading = clusters.get(kube) ?? readCluster(ctx, kube);
+  const reading = clusters.get(kube) ?? readRecording(ctx, kube).then(buildModel);
   clusters.set(kube, reading);
   try {
-    const cluster = await reading;
+    const present = await reading;
+    const cluster = moving.length === 0 ? present : buildModel(withUnpinned(present.recording, moving));
     // A machine without a Node has no pods to evict.
     if (!cluster.nodes.has(node)) return forecastOf([], []);
     const scenario = scenarioOf(cluster, simulate(cluster, { kind: 'drain', loss: { nodes: [node] } }, {}));

@@ -300,6 +300,11 @@ export const ERRORS = {
     meaning: 'pods could not be evicted from a node, or their volumes stay there; each is listed with the reason',
     hint: 'change the replicas or the PodDisruptionBudget of their workload, then run the same command again',
   },
+  VOLUME_NOT_MOVED: {
+    family: 'kube',
+    meaning: 'no node can take a local volume, or its copy has failed; the data is still on its node',
+    hint: 'remove the cause, or add a worker; then run the same command again',
+  },
   FENCE_DEVICE_FAILED: {
     family: 'precondition',
     meaning: 'a fence device is misconfigured, does not respond, or does not switch the power',

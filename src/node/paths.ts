@@ -162,6 +162,8 @@ export const LOCAL_VOLUMES_DIR = '/opt/local-path-provisioner';
 export const LOST_VOLUME_TEXT = 'quorate: this volume is lost';
 /** Beside the volumes, so that keeping a deleted one is a rename. */
 export const KEPT_DIR_NAME = '.quorate-deleted';
+/** Beside a kept volume whose claim lives on: a file with the name of the node that it has moved to. */
+export const MOVED_MARK_NAME = '.moved-to';
 /** Has a link to each directory of that name. */
 export const KEPT_INDEX_DIR = '/var/lib/quorate/deleted-volumes';
 export const KEPT_ENABLED_PATH = '/var/lib/quorate/deleted-volumes/enabled';

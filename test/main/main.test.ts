@@ -170,7 +170,7 @@ describe('a cluster of three control planes and two workers', () => {
     expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
   });
 
-  it("keeps the only copy of a volume after up --yes without its worker, until the worker's name is given", async () => {
+  it("keeps a volume that cannot move after up --yes without its worker, until the worker's name is given", async () => {
     const metadata = { name: 'keeper' };
     const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
     const command = ['sh', '-c', 'echo kept > /data/only-copy; sleep 3600'];
@@ -189,8 +189,9 @@ describe('a cluster of three control planes and two workers', () => {
     await until('the pod has written its volume', read);
     const file = await variant((document) => document.deleteIn(['spec', 'machines', 4]));
     const { exitCode, stdout, stderr } = await quorate(['up', '--yes', '-f', file, '-o', 'json']);
-    const { hint }: QuorateError = JSON.parse(stdout || stderr).error;
+    const { hint, message }: QuorateError = JSON.parse(stdout || stderr).error;
     expect([exitCode, hint]).toEqual([3, expect.stringContaining(`quorate up --yes -f ${file} -o json --confirm w2`)]);
+    expect(message).toContain("w1 does not match the pod's nodeSelector");
     expect(await read()).toContain('kept');
     const removal = await mustRun(['up', '--yes', '-f', file, '-o', 'json', '--confirm', 'w2']);
     expect(JSON.parse(removal.stdout).volumes).toMatchObject([{ claim: 'default/keeper', data: 'deleted' }]);

@@ -16,12 +16,16 @@ export async function explainDrain(
   ctx: Context,
   tools: Pick<Toolbox, 'fleet' | 'kube'>,
   node: string,
+  movingVolumes: readonly string[] = [],
 ): Promise<readonly StepDetail[]> {
   const kube = await tools.kube(ctx);
   const moving = movingLines(await podsOnNode(kube, node));
   if (moving.length === 0) return [];
   const isPaced = waitsForApplications(tools.fleet.spec);
-  const { interrupts, outages, blockers, unknown } = await forecastDrain(ctx, kube, node, { isPaced });
+  const { interrupts, outages, blockers, unknown } = await forecastDrain(ctx, kube, node, {
+    isPaced,
+    moving: movingVolumes,
+  });
   const more = interrupts.length - SHOWN;
   return [
     ...moving,

@@ -22,7 +22,7 @@ import { refuseHarmfulDefaults } from '../open/defaults/obstacles.ts';
 import { ensureReleaseKnown } from '../open/known-release.ts';
 import { type OpenCluster, observeWithRetries, openCluster } from '../open/open-cluster.ts';
 import type { DriverOptions } from '../open/open-fleet.ts';
-import { type AffectedVolume, volumesIn } from '../plan/affected-volumes.ts';
+import { type AffectedVolume, hasMoved, volumesIn } from '../plan/affected-volumes.ts';
 import { Evidence } from '../plan/irreversible.ts';
 import { type ChangeMode, rulesOf } from '../plan/modes.ts';
 import { type Phase, withObserved } from '../plan/step.ts';
@@ -202,7 +202,7 @@ async function apply<T>(
   const lost = health === undefined ? [] : skippedMachines(spec, health.observed);
   const skipped = [...(passes.at(-1)?.agreed.skipped ?? []), ...missed, ...lost];
   const steps = passes.flatMap(({ agreed }) => agreed.phases.flatMap((phase) => phase.steps));
-  const volumes = volumesIn([...steps, ...results]);
+  const volumes = volumesIn([...results.filter(hasMoved), ...steps, ...results]);
   const report = {
     cluster: spec.name,
     endpoint: publicUrl(spec.endpoint),

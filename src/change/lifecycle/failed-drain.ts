@@ -16,6 +16,13 @@ import { AWAITED } from '../plan/workload-record.ts';
 const CLEANUP_MS = 15_000;
 const NAMED = 8;
 
+/** The run's client ends with the run. This one ends with `own`. */
+export async function outlivingRun(own: Context, tools: Toolbox): Promise<Toolbox> {
+  const request = apiOf(own, () => tools.kube(own));
+  const kube = { ...(await tools.kube(own)), ...resourceCalls(request), request };
+  return { ...tools, kube: async () => kube };
+}
+
 /** Calls `undo`, and notes what is still down. Also works after --timeout and Ctrl-C. Never throws. */
 export async function cleanUpDrain(
   ctx: Context,
@@ -32,9 +39,9 @@ export async function cleanUpDrain(
   const timeout = scaledTimeout(CLEANUP_MS);
   const own = { ...ctx, signal: timeout.signal };
   try {
-    const request = apiOf(own, () => tools.kube(own));
-    const kube = { ...(await tools.kube(own)), ...resourceCalls(request), request };
-    await undo?.(own, { ...tools, kube: async () => kube }, node);
+    const calm = await outlivingRun(own, tools);
+    const kube = await calm.kube(own);
+    await undo?.(own, calm, node);
     const cordoned = (await readNodes(kube, named(node))).some(({ schedulable }) => !schedulable);
     const entry = (await AWAITED.read(kube)).get(node);
     const states = await readWorkloads(kube, entry?.workloads ?? []);

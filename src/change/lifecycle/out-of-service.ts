@@ -31,6 +31,7 @@ import { handOverLeadership, handOverLeases, handOverVirtualIp } from '../machin
 import { type ChangeMode, rulesOf } from '../plan/modes.ts';
 import type { Disruption, Toolbox } from '../plan/toolbox.ts';
 import type { WorkloadBaseline } from '../plan/workload-record.ts';
+import { endMoves } from '../volumes/move/finish.ts';
 import { emptyNode } from './empty-node.ts';
 import { cleanUpDrain } from './failed-drain.ts';
 
@@ -198,7 +199,11 @@ export function isExcluded({ labels, schedulable, cordonedFor }: ObservedNode): 
 export async function returnNode(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const kube = await tools.kube(ctx);
   const [node] = await readNodes(kube, named(name));
-  if (node?.cordonedFor === CORDON_MARK) await uncordonNode(kube, name);
+  if (node?.cordonedFor === CORDON_MARK) {
+    // A killed move may have left a volume where no pod can mount it. This run's own moves clean up themselves.
+    if (!tools.run.moving.has(name)) await endMoves(ctx, tools, name, 'pause');
+    await uncordonNode(kube, name);
+  }
   tools.run.cordons.delete(name);
   if (node && isExcluded(node)) await patchNode(kube, name, { labels: { [EXCLUDE_FROM_LOAD_BALANCERS]: null } });
 }

@@ -7,8 +7,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
-import { explainDrain } from '../applications/explain-drain.ts';
+import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { awaitApplications } from '../applications/recovery.ts';
 import { awaitHealthyEtcd, removeEtcdMember } from '../etcd/healthy-member.ts';
 import { explainEarlyStop } from '../load-balancers/external-balancer.ts';
@@ -16,9 +15,11 @@ import { handOverLeadership } from '../machine/hand-over.ts';
 import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import type { PendingRecovery } from '../plan/workload-record.ts';
-import { dataDeleted, explainWipe } from '../volumes/removal.ts';
+import { movesCutShort } from '../volumes/move/explain.ts';
+import { endMoves } from '../volumes/move/finish.ts';
 import type { Backend } from './backend.ts';
 import { podsFreed, releaseVolumes, writersLeft } from './free-pods.ts';
+import { leavingVolumes } from './leaving-volumes.ts';
 import { modeFor, takeOut } from './out-of-service.ts';
 import { requireEndpointWithout, stopApi } from './stop-api.ts';
 
@@ -28,6 +29,8 @@ export interface Retirement {
   readonly why: string;
   /** A machine with its name joins in the same run. */
   readonly isReplaced?: boolean;
+  /** For `up`: all machines that leave, in order, after the missing ones have joined. */
+  readonly leaving?: readonly MachineSpec[];
 }
 
 /** For an unreachable machine, only the steps that other machines can do. Pure. */
@@ -50,15 +53,19 @@ export function retireSteps(
   // If etcd is unreachable, the quorum gate refuses the removal, so no other step may run before it.
   if (runsEtcd(spec, machine) && !isPresent(observed.etcd) && view.life !== 'new') return leave(true);
   const deletes = (fleet: Fleet) => (state === 'absent' ? ['/'] : backend.wipe.deletes(fleet, facts));
-  const wipeOn = (fleet: Fleet) => ({ name, node, state, isReplaced, deletes: deletes(fleet) });
-  const explainData: Step['explain'] = async (c, t) => (isNode(machine) ? explainWipe(c, t, wipeOn(t.fleet)) : []);
-  const lastCopies: Step['irreversible'] = async (c, t) => (isNode(machine) ? dataDeleted(c, t, wipeOn(t.fleet)) : []);
+  const canDrain = (one: MachineSpec) => view.machine(one.name).node !== undefined && !isDead(spec, observed, one);
+  const isAlive = canDrain(machine);
+  const volumes = leavingVolumes(spec, observed, { ...retirement, deletes, isAlive: canDrain });
   const drain: Step['run'] = async (ctx, tools) => {
+    const moved = [...(await volumes.move(ctx, tools))];
     // The user has removed the machine, so pods without a controller are deleted too.
     const outage = { machine, what: 'drain', drain: { force: true, isNeeded: true } } as const;
     await takeOut(ctx, tools, { ...outage, mode: modeFor(spec, observed, machine) });
+    // A claim may have been provisioned just before the cordon.
+    moved.push(...(await volumes.move(ctx, tools)));
     const keep = isReplaced ? awaitedAgain(deletes(tools.fleet).includes('/')) : undefined;
     await awaitApplications(ctx, tools, name, { isRetiring: true, keep });
+    return moved.length === 0 ? undefined : { volumes: moved };
   };
   const stop: Step['run'] = async (ctx, tools) => {
     await stopApi(ctx, tools, name, 'aside');
@@ -74,6 +81,7 @@ export function retireSteps(
     isWiped = await backend.wipe.run(ctx, fleet, spec, observed, machine);
   };
   const remove: Step['run'] = async (ctx, tools) => {
+    await endMoves(ctx, tools, name, 'leave');
     if ((await writersLeft(ctx, tools, name)).length > 0) {
       // They outlive their kubelet, so only the wipe stops them.
       if (facts !== undefined || tools.fleet.provider) await wipe(ctx, tools);
@@ -85,21 +93,20 @@ export function retireSteps(
     }
     await removeNode(ctx, tools, name, facts !== undefined && !isWiped);
   };
-  const isAlive = node && !isDead(spec, observed, machine);
   return [
-    ...step(isAlive, 'drain', 'drain its node', drain, {
-      replacesPods: true,
-      explain: (c, t) => explainDrain(c, t, name),
-    }),
+    ...step(isAlive, 'drain', 'drain its node', drain, { replacesPods: true, ...volumes.ofDrain }),
     ...step(machine.role === 'control-plane' && facts, 'stop-api', 'stop its API server gracefully', stop, {
       explain: (c, t) => explainEarlyStop(c, t.fleet, name),
     }),
     ...leave(member),
     ...step(node, 'node', 'remove its node from Kubernetes', remove, {
-      explain: state === 'absent' ? explainData : undefined,
-      irreversible: (c, t, isDue) => podsFreed(c, t, { name, facts, isReplaced, isDrained: Boolean(isAlive) }, isDue),
+      explain: state === 'absent' ? volumes.ofWipe.explain : undefined,
+      irreversible: async (c, t, isDue) => [
+        ...(await podsFreed(c, t, { name, facts, isReplaced, isDrained: isAlive }, isDue)),
+        ...(isAlive ? [] : await movesCutShort(c, t, name)),
+      ],
     }),
-    ...step(state !== 'absent', 'wipe', backend.wipe.title, wipe, { explain: explainData, irreversible: lastCopies }),
+    ...step(state !== 'absent', 'wipe', backend.wipe.title, wipe, volumes.ofWipe),
   ];
 }
 

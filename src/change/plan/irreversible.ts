@@ -4,8 +4,8 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 
 /** As `-o json` prints it. */
 export interface Irreversible {
-  /** frees-pods: of a machine that quorate cannot stop. deletes-data: its only copy. */
-  readonly effect: 'frees-pods' | 'deletes-data';
+  /** frees-pods: of a machine that quorate cannot stop. deletes-data: its only copy. strands-data: out of reach. */
+  readonly effect: 'frees-pods' | 'deletes-data' | 'strands-data';
   /** What `--confirm` takes: a machine, or a database's instance. */
   readonly name: string;
   readonly text: string;
@@ -35,13 +35,20 @@ export function unconfirmedError(
   const machines = namesToConfirm(effects.filter(({ effect }) => effect === 'frees-pods'));
   const first = [
     ...(machines.length > 0 ? [`make sure that ${machines.join(', ')} ${machines.length > 1 ? 'are' : 'is'} off`] : []),
-    ...(effects.some(({ effect }) => effect === 'deletes-data') ? ['copy the data that you still need'] : []),
+    ...dataAdvice(effects),
   ];
   const lines = effects.map(({ text }) => `\n  ${text}`).join('');
   return new QuorateError('CONFIRMATION_NEEDED', `this cannot be taken back, and --yes is no evidence:${lines}`, {
     hint: first.join(', and '),
     data: { confirm, irreversible: effects.map(withoutAction) },
   });
+}
+
+function dataAdvice(effects: readonly Irreversible[]): readonly string[] {
+  const has = (kind: Irreversible['effect']) => effects.some(({ effect }) => effect === kind);
+  if (has('strands-data'))
+    return ['remove the cause, and the same command moves the data; or copy what you still need'];
+  return has('deletes-data') ? ['copy the data that you still need'] : [];
 }
 
 export function withoutAction({ switchOff: _, ...effect }: Declared): Irreversible {

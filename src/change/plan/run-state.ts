@@ -17,6 +17,8 @@ export class RunState {
   readonly before = new Map<string, WorkloadBaseline>();
   /** The nodes that are drained and not brought back, for the error of a run that fails. */
   readonly cordons = new Map<string, { readonly cordoned: boolean; readonly notReady?: readonly string[] }>();
+  /** The nodes whose volumes this run moves. */
+  readonly moving = new Set<string>();
   /** What was spread before the first drain. */
   spreads: readonly { readonly id: string; readonly nodes: readonly string[] }[] | undefined;
   /** See PendingRecovery. */

@@ -17,10 +17,11 @@ export const removeMachines: Phase = {
   needs: 'cluster',
   needsRunningCluster: true,
   plan: (spec, observed) =>
-    inOrder(spec, observed).flatMap((machine) =>
+    inOrder(spec, observed).flatMap((machine, _index, leaving) =>
       retireSteps(withLeavingMachines(spec, observed.leaving), observed, ownBackend, {
         machine,
         why: 'no longer in cluster.yaml',
+        leaving,
       }),
     ),
 };

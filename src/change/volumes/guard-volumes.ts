@@ -14,6 +14,7 @@ import { type Phase, SERIAL_LANE } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { restoreKept } from './kept.ts';
 import { missingVolumes } from './missing.ts';
+import { followMovedVolumes } from './move/follow.ts';
 import { findAllVolumes, findDirectories } from './removal.ts';
 
 /** Before a kubelet starts on a machine that may have a new disk. */
@@ -88,6 +89,7 @@ export function checkRestoredVolumes(takenAt: string): Phase {
         },
         run: async (ctx, tools) => {
           const running = spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts);
+          await followMovedVolumes(ctx, tools);
           const lost = await findLost(ctx, tools, observed, running, 'block', spec.storage !== undefined);
           const known = new Set((await readVolumes(await tools.kube(ctx))).map(({ name }) => name));
           const orphans = (await findDirectories(ctx, tools.fleet)).volumes.filter(({ name }) => !known.has(name));

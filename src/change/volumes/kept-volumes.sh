@@ -1,5 +1,5 @@
 #!/bin/sh
-# list [VOLUME]       prints the KiB (or nothing) and the directory of each deleted volume, oldest first
+# list [VOLUME]       prints the KiB, where it has moved, and the directory of each kept volume, oldest first
 # restore KEPT PATH   moves the directory back, and prints `restored` unless it is gone
 # purge KEPT          deletes the directory, and prints `purged` unless it is gone
 set -eu
@@ -14,7 +14,8 @@ list() {
       size=
       # A large volume must not delay the names of the others.
       if [ $left -gt 0 ]; then size=$(timeout $((2 * TIME_FACTOR)) du -skx "$path") || left=$((left - 2)); fi
-      printf '%s\t%s\n' "${size%%[!0-9]*}" "$path"
+      moved=$(cat "$entry/$MOVED_MARK_NAME" 2> /dev/null) || moved=
+      printf '%s%s\t%s\n' "${size%%[!0-9]*}" "${moved:+ $moved}" "$path"
     done
   done
 }

@@ -34,6 +34,8 @@ export interface KeptVolume {
   readonly deletedAt: string;
   /** Absent if counting took too long. */
   readonly bytes?: number;
+  /** The claim has moved to this node, so this copy is older than its data. */
+  readonly movedTo?: string;
 }
 
 export interface MachineProblem {
@@ -48,15 +50,15 @@ async function run(ctx: Context, host: Machine, args: readonly string[], timeout
 /** Oldest first. `only`: the name of a volume. Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
 export async function listKept(ctx: Context, host: Machine, only = ''): Promise<readonly KeptVolume[]> {
   const lines = (await run(ctx, host, ['list', only])).matchAll(
-    /^(\d*)\t((.*)\/[^/\n]+\/(\d+)_([^/\n]+)\/([^/\n]+))$/gm,
+    /^(\d*)(?: (\S+))?\t((.*)\/[^/\n]+\/(\d+)_([^/\n]+)\/([^/\n]+))$/gm,
   );
-  return [...lines].map(([, used, keptPath = '', parent, seconds, volume = '', name = '']) => {
+  return [...lines].map(([, used, movedTo, keptPath = '', parent, seconds, volume = '', name = '']) => {
     const path = `${parent}/${name}`;
     const parts = name.startsWith(`${volume}_`) ? name.split('_') : path.split('/').filter((part) => part !== volume);
     const claim = parts.slice(-2).join('/');
     const deletedAt = new Date(Number(seconds) * 1000).toISOString();
     const bytes = used ? Number(used) * 1024 : undefined;
-    return { machine: host.name, volume, claim, path, keptPath, deletedAt, bytes };
+    return { machine: host.name, volume, claim, path, keptPath, deletedAt, bytes, ...(movedTo && { movedTo }) };
   });
 }
 
@@ -80,7 +82,7 @@ export async function listAllKept(
 /** A path alone is not enough: with a pathPattern, claims of one name share it. */
 export async function findKept(ctx: Context, host: Machine, volume: ClaimedVolume): Promise<KeptVolume | undefined> {
   const kept = await listKept(ctx, host, volume.name);
-  return kept.filter(({ path }) => path === resolve('/', volume.path ?? '')).at(-1);
+  return kept.filter(({ path, movedTo }) => movedTo === undefined && path === resolve('/', volume.path ?? '')).at(-1);
 }
 
 /** Idempotent. `present`: nothing is kept, and the directory is in place. Throws COMMAND_FAILED if both exist. */

@@ -38,15 +38,19 @@ interface Wipe {
   readonly state: PowerState;
   readonly isReplaced: boolean;
   readonly deletes: readonly string[];
+  /** The volumes that have left by then. */
+  readonly moved?: readonly string[];
 }
 
 export async function explainWipe(
   ctx: Context,
   tools: Pick<Toolbox, 'fleet' | 'kube'>,
-  { name, node, state, isReplaced, deletes }: Wipe,
+  { name, node, state, isReplaced, deletes, moved = [] }: Wipe,
 ): Promise<readonly StepDetail[]> {
   try {
-    const volumes = (await readVolumes(await tools.kube(ctx))).filter((volume) => isOnNode(volume, name, node));
+    const volumes = (await readVolumes(await tools.kube(ctx))).filter(
+      (volume) => isOnNode(volume, name, node) && !moved.includes(volume.name),
+    );
     const deleted = await findKeptData(ctx, tools.fleet, state === 'absent' ? [] : [name]);
     const details = [...volumes, ...deleted.volumes].map((volume) => {
       if (state === 'absent') return volumeDetail(affected(volume, name, 'lost'));
@@ -64,12 +68,12 @@ export async function explainWipe(
 export async function dataDeleted(
   ctx: Context,
   tools: Pick<Toolbox, 'fleet' | 'kube'>,
-  { name, node, state, deletes }: Wipe,
+  { name, node, state, deletes, moved = [] }: Wipe,
 ): Promise<readonly Declared[]> {
   if (state === 'unreachable' && tools.fleet.provider === undefined) return [];
-  const volumes = await readVolumes(await tools.kube(ctx));
+  const volumes = (await readVolumes(await tools.kube(ctx))).filter((one) => !moved.includes(one.name));
   const claims = volumes.filter((one) => one.path && isOnNode(one, name, node) && isDeleted(one, deletes));
-  return deletesData(name, [...claims.map(({ claim }) => claim), ...(await volumesOnDisk(tools.fleet, name))]);
+  return deletesData(name, [...claims.map(({ claim }) => claim), ...(await volumesOnDisk(tools.fleet, name, moved))]);
 }
 
 export function deletesData(name: string, claims: readonly string[]): readonly Declared[] {
@@ -91,7 +95,8 @@ export interface Inventory {
 export async function findKeptData(ctx: Context, fleet: Fleet, names?: readonly string[]): Promise<Inventory> {
   if (fleet.spec.storage === undefined) return { volumes: [] };
   const found = await listAllKept(ctx, fleet, names);
-  const volumes = found.volumes.map(({ volume: name, claim, machine, keptPath: path, bytes: used }) => {
+  const deleted = found.volumes.filter(({ movedTo }) => movedTo === undefined);
+  const volumes = deleted.map(({ volume: name, claim, machine, keptPath: path, bytes: used }) => {
     const size = `${used === undefined ? 'unknown size' : bytes(used)}, kept since its deletion`;
     return { name, claim, size, path, machine, createdMs: 0 };
   });

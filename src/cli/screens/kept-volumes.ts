@@ -10,7 +10,7 @@ export function renderKeptTable(volumes: KeptList['volumes'], theme: Theme, nowM
   const span = (ms: number): string => age(Math.max(0, ms));
   return renderTable<KeptList['volumes'][number]>(
     [
-      { header: 'CLAIM', value: ({ claim }) => claim },
+      { header: 'CLAIM', value: ({ claim, movedTo }) => (movedTo ? `${claim} (moved to ${movedTo})` : claim) },
       { header: 'MACHINE', value: ({ machine }) => machine },
       { header: 'SIZE', value: (kept) => (kept.bytes === undefined ? 'unknown' : bytes(kept.bytes)) },
       { header: 'DELETED', value: ({ deletedAt }) => `${span(nowMs - Date.parse(deletedAt))} ago` },

@@ -19,7 +19,7 @@ export function volumeClause(volumes: readonly AffectedVolume[], word = 'and'): 
     const names = volumes.filter((volume) => volume.data === data).map(shortName);
     return names.length === 0 ? '' : `, ${word} ${verb} the data of ${listOf(names, 'and', ASKED)}`;
   };
-  return clause('deleted', 'delete') + clause('orphaned', 'orphan');
+  return clause('moved', 'move') + clause('deleted', 'delete') + clause('orphaned', 'orphan');
 }
 
 /** `hasCluster`: the claims still exist, and pods may wait for them. */
@@ -28,9 +28,12 @@ export function volumeResults(
   { style, glyphs }: Theme,
   hasCluster = true,
 ): string[] {
+  const moved = volumes.filter(({ data }) => data === 'moved');
+  const others = volumes.filter(({ data }) => data !== 'moved');
   const isMissed = hasCluster && volumes.some(({ data }) => data === 'deleted' || data === 'lost');
   return [
-    ...volumeTexts(volumes, true).map((text) => style.yellow(`${glyphs.warning} ${text}`)),
+    ...volumeTexts(moved, true).map((text) => `${style.green(glyphs.ok)} ${text}`),
+    ...volumeTexts(others, true).map((text) => style.yellow(`${glyphs.warning} ${text}`)),
     ...(isMissed ? ['  for pods that wait for this data, see what to do: quorate diagnose'] : []),
   ];
 }

@@ -2,6 +2,7 @@
 
 import { findKept } from '../../change/volumes/kept.ts';
 import { missingVolumes } from '../../change/volumes/missing.ts';
+import { type Move, readMoves } from '../../change/volumes/move/record.ts';
 import type { Situation } from '../../cluster/findings/finding.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observed.ts';
@@ -32,7 +33,19 @@ export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observat
     return own.length === 0 ? [] : await missingVolumes(ctx, fleet.machine(node.name), own, 'check');
   });
   const situations: Situation[] = [];
+  const moves =
+    missing.flat().length === 0
+      ? []
+      : await readMoves(
+          kube,
+          reached.map(({ name }) => name),
+        );
   for (const volume of expected) {
+    const move = moves.find(({ volumes }) => volumes.some(({ name }) => name === volume.name));
+    if (move !== undefined && missing.flat().includes(volume)) {
+      situations.push(situationOfMove(volume, move));
+      continue;
+    }
     const cause = await causeOf(ctx, fleet, observed, volume, missing.flat().includes(volume));
     if (cause !== undefined) situations.push(situationOf(volume, podsOf(volume), cause));
   }
@@ -71,6 +84,21 @@ async function causeOf(
     ? `its data is kept in ${kept.keptPath}; move that back before it expires, and the pods start`
     : `if you have a copy, put it in that directory on ${machine}, and the pods start`;
   return { machine, text: `${machine} does not have the directory ${path}`, keep };
+}
+
+function situationOfMove({ claim }: ClaimedVolume, { source, target }: Move): Situation {
+  return {
+    id: 'volume-lost',
+    title: `claim ${claim} is in the middle of its move from ${source} to ${target}`,
+    found: [
+      'its data is safe, and its pods wait',
+      'if the command that moves it has ended, run it again to finish the move',
+    ],
+    fails: 'workloads',
+    command: `quorate node uncordon ${source}`,
+    kind: 'repair',
+    does: 'rolls the move back, or finishes it if its last copy is verified',
+  };
 }
 
 function situationOf(

@@ -3,8 +3,9 @@
 import { chmod, mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
-import { readdirOrEmpty } from '../../core/files/file.ts';
+import { exists, readdirOrEmpty } from '../../core/files/file.ts';
 import { runCommand } from '../../core/processes/command.ts';
+import { KEPT_DIR_NAME, LOCAL_VOLUMES_DIR, MOVED_MARK_NAME } from '../../node/paths.ts';
 import { cloneStore } from './images/images-store.ts';
 import type { NodeImage } from './images/node-image.ts';
 import { clusterDir, type MachineLayout, machineLayout } from './layout.ts';
@@ -40,6 +41,17 @@ export async function keepEtcdData(ctx: Context, cluster: string, machine: strin
   const kept = join(clusterDir(cluster), `removed-etcd-${machine}-${Date.now()}`);
   await rename(etcd, kept);
   ctx.emit('note', { text: `the etcd data of ${machine} is kept in ${kept}` });
+}
+
+/** Moves what volumes have left behind when they went to other nodes out of the disk of a machine that is off. */
+export async function keepMovedVolumes(ctx: Context, cluster: string, machine: string): Promise<void> {
+  const store = join(machineLayout(cluster, machine).upper, LOCAL_VOLUMES_DIR, KEPT_DIR_NAME);
+  for (const entry of await readdirOrEmpty(store)) {
+    if (!(await exists(join(store, entry, MOVED_MARK_NAME)))) continue;
+    const kept = join(clusterDir(cluster), `moved-volume-${machine}-${entry}`);
+    await rename(join(store, entry), kept);
+    ctx.emit('note', { text: `the old copy of a moved volume is kept in ${kept}, until quorate down` });
+  }
 }
 
 /** Unmounts anything that an earlier quorate version or a user mounted at the machine's root. */

@@ -12,7 +12,7 @@ import { type LogOptions, reportLog } from '../log.ts';
 import type { MachineDriver, MachineProvider, MachineStatus } from '../machine.ts';
 import { debianCodename } from '../packages/debian.ts';
 import { allCgroups, cgroupPids } from './cgroups.ts';
-import { keepEtcdData, makeDisk, removeTree } from './disk.ts';
+import { keepEtcdData, keepMovedVolumes, makeDisk, removeTree } from './disk.ts';
 import { isHostSetUp, requireHostPrerequisites, setUpHost, tearDownHost } from './host.ts';
 import { readHostFacts } from './host-facts.ts';
 import { layersOf, prepareImages } from './images/images.ts';
@@ -110,6 +110,7 @@ async function repairHost(ctx: Context, spec: ClusterSpec): Promise<LocalCluster
 /** An image that no other machine uses moves back to the cache. */
 async function destroy(ctx: Context, cluster: string, machine: string, keepsEtcdData = false): Promise<void> {
   await forcePowerOff(ctx, cluster, machine);
+  await keepMovedVolumes(ctx, cluster, machine);
   if (keepsEtcdData) await keepEtcdData(ctx, cluster, machine);
   await removeTree(ctx, machineLayout(cluster, machine).dir);
   await releaseImages(ctx);

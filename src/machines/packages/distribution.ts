@@ -6,7 +6,7 @@ import { installHint, installPackages, listPackages } from '../apt/install.ts';
 import { awaitDpkg, downloadUpgrades, installUpgrades } from '../apt/upgrade.ts';
 
 /** What a machine needs packages for. */
-export type Purpose = 'node' | 'haproxy' | 'nginx' | 'virtual-ip' | 'encryption' | 'bucket';
+export type Purpose = 'node' | 'haproxy' | 'nginx' | 'virtual-ip' | 'encryption' | 'bucket' | 'volume-move';
 
 export interface PackageManager {
   readonly names: Readonly<Record<Purpose, readonly string[]>>;
@@ -31,7 +31,7 @@ const DEBIAN: Distribution = {
   ids: ['debian', 'ubuntu'],
   installHint,
   packages: {
-    // The image of local machines has them all (local/images/base-packages.ts).
+    // The image of local machines has all but rsync, which the first move of a volume installs.
     names: {
       node: [
         ...['ca-certificates', 'conntrack', 'curl', 'dbus', 'ethtool', 'iproute2', 'iptables'],
@@ -42,6 +42,7 @@ const DEBIAN: Distribution = {
       'virtual-ip': ['keepalived'],
       encryption: ['age'],
       bucket: ['rclone'],
+      'volume-move': ['rsync'],
     },
     list: listPackages,
     install: installPackages,

@@ -40,6 +40,7 @@ import lockRecord from './lib/lock-record.sh';
 import machineFiles from './lib/machine-files.sh';
 import metrics from './lib/metrics.sh';
 import movedPeers from './lib/moved-peers.sh';
+import movingVolume from './lib/moving-volume.sh';
 import originals from './lib/originals.sh';
 import ownHost from './lib/own-host.sh';
 import ownProcesses from './lib/own-processes.sh';
@@ -109,6 +110,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'machine-files': machineFiles,
   metrics,
   'moved-peers': movedPeers,
+  'moving-volume': movingVolume,
   originals,
   'own-host': ownHost,
   'own-processes': ownProcesses,

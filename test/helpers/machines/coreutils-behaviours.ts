@@ -67,6 +67,10 @@ export const BEHAVIOURS: readonly (readonly [script: string, output: string])[] 
   ['ln -sfn -- f l; readlink -- l; ln -sfn none l; ln -sfn f l; readlink -f -- l; ls d', 'f ./f'],
   ['ln -sT --backup=numbered -- f l; chown -h 7:8 l; readlink l l.~1~; stat -c %u l f', 'f d 7 0'],
   ['stat -L -c %d f l /proc | sort -u | wc -l', '2'],
+  [
+    String.raw`export LC_ALL=C; printf 'c\0a\nb\0\377\0' > g; sort -z -T d -o g g; printf 'c\0' > h; comm -z -13 h g | tr '\0\377' ' x'; comm -z -12 - g < h | tr '\0' ' '`,
+    'a b x c',
+  ],
   ['mknod n c 1 3; stat -c %t:%T n', '1:3'],
   [
     'stat -c %a "$(mktemp "$PWD/.a.XXXXXX")" "$(mktemp -d d/a-XXXXXX)" "$(TMPDIR=d mktemp)"; ls -A | grep -c "^.a"',

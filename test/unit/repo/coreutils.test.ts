@@ -10,8 +10,9 @@ const SHOWN = new Set(BEHAVIOURS.flatMap(([script]) => usesBeyondPosix(script)))
 const untested = (text: string) => usesBeyondPosix(text).filter((use) => !SHOWN.has(use));
 
 const EXCEPTIONS = [
-  // Not coreutils: a keyword of HAProxy, and a function that runs apt-get.
+  // Not coreutils: keywords of HAProxy and rsync, and a function that runs apt-get.
   'src/node/load-balancers/haproxy.ts: chroot',
+  'src/change/volumes/move/copy-volume.sh: chroot',
   'src/change/kubeadm/scripts/apt.sh: install --simulate',
   // It tells the two apart, and has its own test.
   'src/node/scripts/lib/sync.sh: sync --version',

@@ -7,14 +7,19 @@ import { changeCluster } from '../../../change/engine/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { createToolbox } from '../../../change/engine/toolbox.ts';
 import { reportingCordons } from '../../../change/lifecycle/failed-drain.ts';
+import { moveVolumes } from '../../../change/lifecycle/move-volumes.ts';
 import { takeOut } from '../../../change/lifecycle/out-of-service.ts';
 import { openFleet } from '../../../change/open/open-fleet.ts';
+import type { AffectedVolume } from '../../../change/plan/affected-volumes.ts';
+import { explainMoves } from '../../../change/volumes/move/explain.ts';
+import { type MovePlan, namesIn, planMoves } from '../../../change/volumes/move/plan.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { cordonNode } from '../../../cluster/nodes/cordon.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import type { Observation } from '../../../cluster/observed.ts';
 import type { Context } from '../../../core/context.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { type Timeout, unscaled } from '../../../core/time/time-factor.ts';
@@ -24,20 +29,25 @@ import { waitsForApplications } from '../../../spec/settings/rolling-update.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { rebalanceLines } from '../../screens/rebalance.ts';
+import { volumeResults } from '../../screens/volumes.ts';
 import { nodesNamed } from './scheduling.ts';
 
 export const command: CommandDefinition = {
   kind: 'NodeDrain',
   description:
-    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready, and spread again. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). It waits as long again until their volumes are unmounted and detached, and evicts storage last. Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
+    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready, and spread again. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). It waits as long again until their volumes are unmounted and detached, and evicts storage last. Pods without a controller are refused unless you pass --force. Pods with a local volume stay Pending unless you pass --move-volumes. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
   examples: [
     ['quorate node drain worker1', 'ask first'],
     ['quorate node drain worker1 --yes --timeout 5m', 'in a script'],
     ['quorate node drain worker1 --force', 'also pods without a controller'],
+    ['quorate node drain worker1 --move-volumes', 'local volumes go with their pods'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<nodes...>', 'names, as shown by quorate node list')],
-  options: [new Option('--force', 'also delete pods without a controller, which are not recreated')],
+  options: [
+    new Option('--force', 'also delete pods without a controller, which are not recreated'),
+    new Option('--move-volumes', 'move local volumes to other nodes, one at a time; refuses if one cannot move'),
+  ],
 };
 
 /** The cluster access that a drain needs. */
@@ -54,6 +64,7 @@ export interface NodeDrainOptions {
   readonly confirm: (nodes: readonly string[], risk?: string) => Promise<void>;
   /** Also deletes pods without a controller. */
   readonly force?: boolean;
+  readonly moveVolumes?: boolean;
   /** The timeout per node, in milliseconds. */
   readonly deadlineMs?: Timeout;
 }
@@ -64,6 +75,8 @@ export interface NodeDrainReport extends RebalanceReport {
     readonly evicted: readonly string[];
     readonly left: readonly string[];
   }[];
+  /** With --move-volumes. */
+  readonly volumes?: readonly AffectedVolume[];
   readonly durationMs: number;
 }
 
@@ -72,7 +85,7 @@ export async function drainNodes(
   ctx: Context,
   tools: DrainTools,
   names: readonly string[],
-  { confirm, force = false, deadlineMs }: NodeDrainOptions,
+  { confirm, force = false, moveVolumes: movesVolumes, deadlineMs }: NodeDrainOptions,
 ): Promise<NodeDrainReport> {
   const { spec, fleet, kube } = tools;
   const start = Date.now();
@@ -83,15 +96,18 @@ export async function drainNodes(
     const steps = { ...createToolbox(fleet), kube: async () => kube };
     const drainAll = async (own: Context) => {
       const done: NodeDrainReport['nodes'][number][] = [];
+      const volumes: AffectedVolume[] = [];
       for (const name of nodes) {
         const drain = { force, deadlineMs, isNeeded: true, isUsers: true } as const;
         const machine = { name, role: 'worker' } as const;
+        const evacuation = { sources: nodes, machine, force, deadlineMs, accept: refuseStuck };
+        if (movesVolumes) volumes.push(...(await moveVolumes(own, steps, evacuation)));
         done.push({ name, ...(await takeOut(own, steps, { machine, what: 'drain', drain })) });
         // An interrupted change may have cordoned the node. The cordon is the user's from here on.
         await cordonNode(kube, name);
         await awaitApplications(own, steps, name);
       }
-      return { nodes: done, ...(await rebalance(own, steps)) };
+      return { nodes: done, ...(movesVolumes && { volumes }), ...(await rebalance(own, steps)) };
     };
     return alone({ fleet, observed }, (own) => reportingCordons(steps.run, () => drainAll(own)));
   });
@@ -100,7 +116,7 @@ export async function drainNodes(
 
 export async function run(
   session: Session,
-  { args: [names], options }: Invocation<{ readonly force?: boolean }, [names: string[]]>,
+  { args: [names], options }: Invocation<Pick<NodeDrainOptions, 'force' | 'moveVolumes'>, [names: string[]]>,
 ): Promise<Result> {
   const { ctx } = session;
   const { timeoutMs } = session.options;
@@ -111,7 +127,12 @@ export async function run(
     ...options,
     ...(timeoutMs === undefined ? {} : { deadlineMs: unscaled(timeoutMs) }),
     confirm: async (nodes, risk) => {
-      const warnings = await outageWarnings(ctx, tools, nodes);
+      const access = { fleet, kube: async () => tools.kube };
+      const request = { sources: nodes, force: options.force ?? false };
+      const { moves = [], stuck = [] } = options.moveVolumes ? await planMoves(ctx, access, request) : {};
+      await refuseStuck(stuck);
+      const moving = (await explainMoves(ctx, access, moves)).map((one) => (typeof one === 'string' ? one : one.text));
+      const warnings = [...moving, ...(await outageWarnings(ctx, tools, nodes, namesIn(moves)))];
       const details = () => ['cordons each node and evicts its pods', ...explainRebalance(spec)].join('\n');
       await (risk === undefined
         ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`, { details, warnings })
@@ -121,10 +142,19 @@ export async function run(
   return { data: report, text: (theme) => renderDrain(report, theme) };
 }
 
-async function outageWarnings(ctx: Context, { spec, kube }: DrainTools, nodes: readonly string[]): Promise<string[]> {
+async function refuseStuck(stuck: MovePlan['stuck']): Promise<void> {
+  if (stuck.length > 0) throw new QuorateError('VOLUME_NOT_MOVED', stuck.map(({ text }) => text).join('\n'));
+}
+
+async function outageWarnings(
+  ctx: Context,
+  { spec, kube }: DrainTools,
+  nodes: readonly string[],
+  moving: readonly string[],
+): Promise<string[]> {
   const isPaced = waitsForApplications(spec);
   const forecasts = await Promise.all(
-    nodes.map((node, index) => forecastDrain(ctx, kube, node, { isPaced, others: nodes.slice(0, index) })),
+    nodes.map((node, index) => forecastDrain(ctx, kube, node, { isPaced, moving, others: nodes.slice(0, index) })),
   );
   const services = forecasts.flatMap(({ interrupts }) => interrupts.map(({ service }) => service));
   const others = forecasts.flatMap(({ outages, unknown }) => [...outages, ...(unknown === undefined ? [] : [unknown])]);
@@ -142,6 +172,7 @@ export function renderDrain(report: NodeDrainReport, theme: Theme): string {
   const undo = `quorate node uncordon ${nodes.map(({ name }) => name).join(' ')}`;
   return [
     ...lines,
+    ...volumeResults(report.volumes, theme),
     ...rebalanceLines(report, theme),
     `  ${style.dim(formatDuration(waitedMs ?? durationMs))}  to uncordon: ${undo}`,
   ].join('\n');

@@ -1,7 +1,10 @@
 // What `quorate node cordon` and `uncordon` share.
 import { changeCluster } from '../../../change/engine/change-cluster.ts';
 import { restoreRoutes } from '../../../change/load-balancers/withdraw-routes.ts';
+import { openCluster } from '../../../change/open/open-cluster.ts';
 import { openFleet } from '../../../change/open/open-fleet.ts';
+import { endMoves } from '../../../change/volumes/move/finish.ts';
+import { readMoves } from '../../../change/volumes/move/record.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { cordonNode, uncordonNode } from '../../../cluster/nodes/cordon.ts';
@@ -26,6 +29,7 @@ export async function setScheduling(
 ): Promise<SchedulingReport> {
   const nodes = await nodesNamed(kube, names);
   const change = verb === 'cordon' ? cordonNode : uncordonNode;
+  if (verb === 'uncordon') await giveUpMoves(ctx, spec, kube, nodes);
   await changeCluster(ctx, spec, { verb: `node ${verb}`, isMinor: true }, async () => {
     for (const node of nodes) {
       await change(kube, node);
@@ -33,6 +37,17 @@ export async function setScheduling(
     }
   });
   return { verb, nodes };
+}
+
+/** Under the operator lock, because the move may still be running. Throws LOCKED. */
+async function giveUpMoves(ctx: Context, spec: ClusterSpec, kube: KubeClient, nodes: readonly string[]): Promise<void> {
+  if ((await readMoves(kube, nodes)).length === 0) return;
+  await changeCluster(ctx, spec, { verb: 'node uncordon' }, async ({ alone }) => {
+    const cluster = await openCluster(ctx, spec, {});
+    await alone(cluster, async (own) => {
+      for (const node of nodes) await endMoves(own, { fleet: cluster.fleet, kube: async () => kube }, node, 'discard');
+    });
+  });
 }
 
 /** The names without duplicates. Throws NODE_NOT_FOUND. */

@@ -37,7 +37,7 @@ function specOf({ cni, monitoring, isAws }: Shape): ClusterSpec {
 const CONDITIONS: Readonly<Record<string, (shape: Shape) => boolean>> = {
   '': () => true,
   'hosts over SSH': () => true,
-  'optional: without it, each host gets its own copy from your computer': () => true,
+  'optional: without it, each host gets its own copy from your computer, and volumes cannot move': () => true,
   NodePorts: () => true,
   'a virtual IP': ({ isAws }) => !isAws,
   'addresses for Services': ({ isAws }) => !isAws,

@@ -1,0 +1,140 @@
+// The two ends of a move that has begun: forward once its last copy is verified, and back until then.
+import { unlessMissing } from '../../../cluster/kube/client.ts';
+import { deletePod, hasEnded, podName } from '../../../cluster/pods/pods.ts';
+import type { Context } from '../../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../../core/errors.ts';
+import { firstLine } from '../../../core/text.ts';
+import { throwIfAborted, waitFor } from '../../../core/time/wait.ts';
+import type { Fleet } from '../../../machines/fleet.ts';
+import type { Toolbox } from '../../plan/toolbox.ts';
+import { onSite, type Site } from './host.ts';
+import { rebind, stateOf } from './rebind.ts';
+import {
+  claimsText,
+  forgetCommand,
+  hasLostTarget,
+  type Move,
+  type MovingVolume,
+  readMoves,
+  removeMove,
+} from './record.ts';
+import { usesVolumes } from './users.ts';
+
+/** The scheduler tries a pod that nothing has woken again after five minutes. */
+const SCHEDULED_MS = 360_000;
+
+type Tools = Pick<Toolbox, 'fleet' | 'kube'>;
+
+export const sourceOf = (fleet: Fleet, { source }: Move, { name, path }: MovingVolume): Site => ({
+  host: fleet.machine(source),
+  name,
+  path,
+});
+export const targetOf = (fleet: Fleet, { target }: Move, { name, targetPath: path }: MovingVolume): Site => ({
+  host: fleet.machine(target),
+  name,
+  path,
+});
+
+const unlessUnreachable = (error: unknown): undefined | Promise<never> =>
+  hasCode(error, 'MACHINE_UNREACHABLE') ? undefined : Promise.reject(error);
+
+/** For a move with `replacements`. It needs no source. Throws VOLUME_NOT_MOVED, WAIT_TIMED_OUT, MACHINE_UNREACHABLE. */
+export async function switchVolumes(ctx: Context, tools: Tools, move: Move): Promise<void> {
+  const kube = await tools.kube(ctx);
+  // All copies are in place before the first PersistentVolume changes, and the target may have gone since.
+  const states = await Promise.all((move.replacements ?? []).map((one) => stateOf(kube, one)));
+  if (!states.includes('replaced'))
+    for (const volume of move.volumes) await onSite(ctx, targetOf(tools.fleet, move, volume), 'place');
+  for (const replacement of move.replacements ?? []) await rebind(ctx, tools, replacement);
+}
+
+/** Somebody may have put the source back by hand, or restored an API with an old record. Throws VOLUME_NOT_MOVED. */
+export async function refuseLiveSource(ctx: Context, { fleet }: Tools, move: Move): Promise<void> {
+  for (const volume of move.volumes) {
+    if ((await onSite(ctx, sourceOf(fleet, move, volume), 'state').catch(unlessUnreachable)) !== 'present') continue;
+    const message = `claim ${volume.claim} was copied to ${move.target}, but ${move.source} has ${volume.path} again`;
+    throw new QuorateError('VOLUME_NOT_MOVED', message, {
+      hint: `to stay with the data on ${move.source}: ${forgetCommand(move)}`,
+    });
+  }
+}
+
+/** Throws WAIT_TIMED_OUT. */
+export async function awaitScheduled(ctx: Context, tools: Tools, move: Move): Promise<void> {
+  const { source, target, volumes } = move;
+  if (await hasLostTarget(await tools.kube(ctx), move)) return;
+  const namespace = volumes[0]?.claim.split('/')[0];
+  const condition = `the pods of ${claimsText(volumes)} are scheduled on ${target}`;
+  await waitFor(ctx, { condition, deadlineMs: SCHEDULED_MS, intervalMs: 500 }, async () => {
+    const kube = await tools.kube(ctx);
+    const pods = (await kube.list('Pod', { namespace })).items.filter(
+      (pod) => usesVolumes(volumes)(pod) && !hasEnded(pod),
+    );
+    // A pod that tolerates the cordon has returned to the source, where it cannot mount the volume.
+    for (const pod of pods)
+      if (pod.spec?.nodeName === source && !pod.metadata?.deletionTimestamp) await deletePod(kube, pod);
+    const waiting = pods.find(
+      ({ spec, metadata }) => spec?.nodeName !== target && !(spec?.nodeName && metadata?.deletionTimestamp),
+    );
+    const why = waiting?.status?.conditions?.find(({ type }) => type === 'PodScheduled')?.message;
+    return waiting === undefined || `${podName(waiting)}: ${why ?? 'is not scheduled yet'}`;
+  });
+}
+
+/** The source becomes a kept volume that no restore brings back. */
+export async function keepSource(ctx: Context, { fleet }: Tools, move: Move): Promise<void> {
+  for (const volume of move.volumes) await onSite(ctx, sourceOf(fleet, move, volume), 'keep', move.target);
+}
+
+/** For a move without `replacements`: pods can use the source again. The copy counts for nothing afterwards. */
+export async function reopenSource(ctx: Context, tools: Tools, move: Move): Promise<void> {
+  for (const volume of move.volumes) {
+    // The provisioner has found nothing to keep when the claim was deleted.
+    const found = await unlessMissing((await tools.kube(ctx)).get('PersistentVolume', { name: volume.name }));
+    await onSite(ctx, sourceOf(tools.fleet, move, volume), found === undefined ? 'keep' : 'unseal');
+  }
+}
+
+/** Deletes the unfinished copy, and the record. */
+export async function discardCopy(ctx: Context, tools: Tools, move: Move): Promise<void> {
+  try {
+    for (const volume of move.volumes) await onSite(ctx, targetOf(tools.fleet, move, volume), 'discard');
+  } catch (error) {
+    throwIfAborted(ctx);
+    const text = `an unfinished copy of ${claimsText(move.volumes)} may stay on ${move.target}`;
+    ctx.emit('warning', { text: `${text}: ${firstLine(messageOf(error))}` });
+  }
+  await removeMove(await tools.kube(ctx), move);
+}
+
+/**
+ * Leaves no volume of the node between two places. Only under the operator lock. `then` is about a copy that is not
+ * finished: `pause` keeps it for the next run. `leave` is for a node that is removed, and may be unreachable.
+ */
+export async function endMoves(
+  ctx: Context,
+  tools: Tools,
+  source: string,
+  then: 'pause' | 'discard' | 'leave',
+): Promise<void> {
+  const onSource = (work: Promise<void>) => (then === 'leave' ? work.catch(unlessUnreachable) : work);
+  for (const move of await readMoves(await tools.kube(ctx), [source])) {
+    if (move.replacements === undefined) {
+      await onSource(reopenSource(ctx, tools, move));
+      if (then !== 'pause') await discardCopy(ctx, tools, move);
+      else ctx.emit('warning', { text: pausedText(move) });
+      continue;
+    }
+    await refuseLiveSource(ctx, tools, move);
+    await switchVolumes(ctx, tools, move);
+    await awaitScheduled(ctx, tools, move);
+    await onSource(keepSource(ctx, tools, move));
+    await removeMove(await tools.kube(ctx), move);
+    ctx.emit('note', { text: `finished the move of ${claimsText(move.volumes)} to ${move.target}` });
+  }
+}
+
+export function pausedText({ source, target, volumes }: Move): string {
+  return `${target} keeps an unfinished copy of ${claimsText(volumes)}; to delete it: quorate node uncordon ${source}`;
+}
