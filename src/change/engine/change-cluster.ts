@@ -14,6 +14,7 @@ import { withLock } from '../../core/files/lock.ts';
 import { runtimeDir } from '../../core/files/paths.ts';
 import { checkAll, throwObstacles } from '../../core/obstacles.ts';
 import { isPresent, isUnread } from '../../core/reading.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
 import { type RebalanceReport, rebalanceReportOf } from '../applications/rebalance.ts';
 import { reportingCordons } from '../lifecycle/failed-drain.ts';
@@ -56,6 +57,8 @@ import { createToolbox, type ToolboxOptions } from './toolbox.ts';
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
   /** Called with the plan before any change; throws to decline. Not called for an empty plan. */
   readonly confirm?: ConfirmPlan;
+  /** Decides further conditions for the report, once the cluster is healthy. */
+  readonly lastCheck?: (ctx: Context, fleet: Fleet, observed: Observation) => Promise<readonly CheckedCondition[]>;
 }
 
 export interface ChangeSettings extends ChangeOptions {
@@ -197,6 +200,7 @@ async function apply<T>(
   }
   const [phases, results] = [passes.flatMap((one) => one.phases), passes.flatMap((one) => one.results)];
   const health = plan.rest ? await settle(ctx, last, phases.length > 0, settings) : undefined;
+  const more = health?.failed.length === 0 ? await settings.lastCheck?.(ctx, last.fleet, health.observed) : [];
   const { notRun, missed } = stepsNotRun(ctx, passes);
   // A machine may have stopped answering since the plan was made.
   const lost = health === undefined ? [] : skippedMachines(spec, health.observed);
@@ -208,7 +212,7 @@ async function apply<T>(
     endpoint: publicUrl(spec.endpoint),
     changes: passes.reduce((sum, one) => sum + one.steps, 0),
     phases,
-    conditions: health?.conditions ?? [],
+    conditions: [...(health?.conditions ?? []), ...(more ?? [])],
     skipped: skipped.filter((one) => skipped.find(({ name }) => name === one.name) === one),
     ...(notRun.length === 0 ? {} : { notRun }),
     ...(volumes.length === 0 ? {} : { volumes }),

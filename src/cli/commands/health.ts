@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { type CheckedCondition, describeConditions, evaluate } from '../../cluster/findings/condition.ts';
 import type { Finding } from '../../cluster/findings/finding.ts';
-import { type Note, noteOf } from '../../cluster/findings/views.ts';
+import { type Note, noteOf, notesIn } from '../../cluster/findings/views.ts';
 import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
@@ -63,7 +63,7 @@ export interface HealthReport {
   /** No condition fails, and none is undecided. */
   readonly healthy: boolean;
   readonly conditions: readonly CheckedCondition[];
-  /** The findings that are milder than a fault, and the next command for each fault. The most urgent first. */
+  /** The most urgent first. Faults are among them only if every condition but `workloads` holds. */
   readonly notes: readonly Note[];
   /** After a --wait that did not end well: what the diagnosis found meanwhile. */
   readonly diagnosed?: StallCause;
@@ -144,8 +144,8 @@ async function reportOf(
     podRetryNotes(ctx, fleet, observed),
   ]);
   const { conditions, findings, run } = judge(spec, { ...evidence, found: [...retries, ...more] });
-  // A fault without a command has nothing to add to its condition.
-  const notes = findings.filter((one) => one.id !== 'check-failed').map(noteOf);
+  // The repair of a broken cluster needs what only diagnose reads and explains, such as the writes that it loses.
+  const notes = isHealthy(checked) ? findings.map(noteOf) : notesIn(findings);
   return { cluster: spec.name, healthy: isHealthy({ conditions }), conditions, notes, ...(run && { run }) };
 }
 
@@ -187,6 +187,7 @@ function render({ cluster, conditions, healthy, notes, diagnosed, run }: HealthR
     : failures > 0
       ? theme.style.red(`cluster ${cluster} is not healthy: ${failures} of ${conditions.length} conditions fail`)
       : theme.style.yellow(`the health of cluster ${cluster} is unknown: ${open} could not be decided`);
+  const next = failures > 0 && !diagnosed && !run ? [`find the cause: ${theme.style.bold('quorate diagnose')}`] : [];
   const cause = diagnosed === undefined ? [] : ['', ...describeCause('during the wait', diagnosed)];
   return [
     renderConditions(conditions, theme),
@@ -194,6 +195,7 @@ function render({ cluster, conditions, healthy, notes, diagnosed, run }: HealthR
     ...cause,
     '',
     ...runLines(run, theme, '  '),
+    ...next,
     verdict,
   ].join('\n');
 }

@@ -55,7 +55,10 @@ export async function run(
     path: options.out ?? `quorate-support-${spec.name}-${time}.tar.gz`,
     machines: names.length === 0 ? undefined : [...new Set(names)],
     lines: options.lines,
-    diagnose: async (observed) => judge(spec, await gatherQuickly(session.ctx, fleet, observed)),
+    diagnose: async (observed) => {
+      const { findings: _findings, ...views } = judge(spec, await gatherQuickly(session.ctx, fleet, observed));
+      return views;
+    },
     version: {
       quorate: VERSION,
       commit: COMMIT,

@@ -1,8 +1,10 @@
 // The options and the handler that `up` and `apply` share.
+
 import { Option } from 'commander';
 import type { RestoreRequest } from '../../change/addons/restore-objects.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { checkWorkloads } from '../../diagnosis/gather/workloads.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
 import type { Invocation, Result, Session } from '../command.ts';
@@ -58,6 +60,7 @@ export async function runUp(session: Session, { options }: Invocation<UpFlags>):
     ...request,
     takesNewDefaults: true,
     confirm: confirmPlan(session),
+    lastCheck: checkWorkloads,
   });
   const hasBrokenNode = report.conditions.some(({ id, state }) => state === 'failed' && OF_NODES.includes(id));
   const result = { ...(hasBrokenNode && { exitCode: FAMILIES.kube }), ...changeResult(report) };

@@ -260,6 +260,14 @@ describe('a pod that is not scheduled', () => {
     ]);
   });
 
+  it('is the fault of a cordon if the open node has a replica already', async () => {
+    const text = `${message} 1 node(s) didn't match pod anti-affinity rules.`;
+    const claims = [said('default-scheduler', text, { kind: 'Pod', namespace: 'shop', name: 'web' })];
+    expect((await diagnose({ ...world, claims, seen: cordoned('w1') })).situations).toMatchObject([
+      { command: 'quorate node uncordon w1', fails: 'workloads' },
+    ]);
+  });
+
   it('is its own fault if a node does', async () => {
     expect(await diagnose({ ...world, seen: cordoned('w1') })).toMatchObject(NOTHING);
   });

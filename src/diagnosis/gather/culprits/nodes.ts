@@ -62,28 +62,34 @@ function pinsOf(kube: KubeClient, pod: V1Pod) {
 const namesOf = (nodes: readonly Candidate[]): readonly string[] => nodes.map(({ name }) => name);
 const listed = (nodes: readonly Candidate[]): string => `node ${abbreviateNames(namesOf(nodes))}`;
 
+/** The open nodes are full, or have a replica already. */
+const NEEDS_ANOTHER_NODE = /Insufficient|Too many pods|anti-affinity|topology spread|free ports/;
+
 /** Undefined if the pod asks for what no node is meant to have, or if a run has its node out of service. */
 export async function closedNodes(inquiry: Inquiry): Found {
   const nodes = await candidatesFor(inquiry);
   if (nodes.length === 0 || nodes.some(({ cordonedFor }) => cordonedFor)) return undefined;
   const untainted = nodes.filter(({ taints }) => taints.length === 0);
   const open = untainted.filter(({ schedulable }) => schedulable);
-  if (open.some(({ lacksLabels }) => !lacksLabels)) return fullNodes(inquiry.claim.message);
-  if (open.length > 0)
+  const closed = untainted.filter(({ schedulable }) => !schedulable);
+  const { message } = inquiry.claim;
+  const hasOpenNode = open.some(({ lacksLabels }) => !lacksLabels);
+  if (hasOpenNode && (closed.length === 0 || !NEEDS_ANOTHER_NODE.test(message))) return fullNodes(message);
+  if (!hasOpenNode && open.length > 0)
     return { object: listed(open), state: 'lacks labels of cluster.yaml', ...repairWithUp('restores the labels') };
-  const fenced = untainted.find((one) => one.isFenced);
+  const fenced = closed.find((one) => one.isFenced);
   if (fenced)
     return {
       object: listed([fenced]),
       state: 'runs, but is still fenced',
       ...repairWith(`quorate node unfence ${fenced.name}`, 'lets pods run there again'),
     };
-  if (untainted.length === 0) return strayTaints(inquiry, nodes);
+  if (closed.length === 0) return strayTaints(inquiry, nodes);
   return {
-    object: listed(untainted),
+    object: listed(closed),
     state: 'is cordoned, and no other node can take the pod',
     ...repairWith(
-      `quorate node uncordon ${namesOf(untainted).join(' ')}`,
+      `quorate node uncordon ${namesOf(closed).join(' ')}`,
       'lets pods run there again; do it once the maintenance is over',
     ),
   };

@@ -68,6 +68,7 @@ vi.mock(import('../../../../src/backup/open-backup.ts'), async (original) => ({
 }));
 vi.mock('../../../../src/backup-archive/snapshot-keys.ts', () => ({ readSnapshotKeys: async () => new Map() }));
 // These checks follow the last step, and only report.
+vi.mock('../../../../src/diagnosis/gather/workloads.ts', () => ({ checkWorkloads: async () => [] }));
 vi.mock(import('../../../../src/cluster/health/await-healthy.ts'), async (original) => ({
   ...(await original()),
   confirmHealth: async (_ctx, _fleet, health) => health,
