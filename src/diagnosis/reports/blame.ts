@@ -1,5 +1,4 @@
-// The object that a message of Kubernetes names as the obstacle. It knows how the API server words a refusal, and
-// nothing about who is refused. Pure.
+// Parses a message of Kubernetes for the object that refuses a request or is missing, whoever sent the request. Pure.
 
 import { blockerIn } from '../../cluster/admission/admission.ts';
 
@@ -42,7 +41,7 @@ const MISSING = {
   csidriver: /driver name (\S+) not found in the list of registered CSI drivers/,
 } as const;
 
-/** The scheduler writes nothing about a pod that it has not tried. */
+/** Stands in for the scheduler's message about a pod that it has never tried to schedule. */
 export const UNTRIED = 'nothing about this pod';
 
 const NAMED = [

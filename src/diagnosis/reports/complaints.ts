@@ -13,8 +13,8 @@ import type { Cause } from '../fold.ts';
 import type { Complaint, ObjectName, Reports } from './types.ts';
 
 const SHOWN = 3;
-/** The kinds that are pods, claims or Services, or that make them. */
-const WAITING = [
+/** A complaint about one of these kinds means that a pod, claim or Service is waiting. */
+const WORKLOAD_KINDS = [
   'Pod',
   'PersistentVolumeClaim',
   'Service',
@@ -35,7 +35,7 @@ interface Group {
 function groupsOf(complaints: readonly Complaint[]): readonly Group[] {
   const keyOf = ({ culprit, reporter, reason }: Complaint) => culprit?.object ?? `${reporter} ${reason}`;
   return [...groupBy(complaints, keyOf).values()].flatMap((all) => {
-    // Endpoints only repeat what the EndpointSlices say, and events have more than logs.
+    // The most telling complaint comes first: Endpoints repeat their EndpointSlices, and a log line names no object.
     const rank = ({ subject, isOfWorkload }: Complaint) =>
       isOfWorkload ? 3 : subject === undefined ? 2 : subject.kind === 'Endpoints' ? 1 : 0;
     const sorted = all.toSorted((a, b) => rank(a) - rank(b));
@@ -67,7 +67,7 @@ function stepOf({ culprit, subject }: Complaint): NextStep {
 function findingOf(group: Group): Situation {
   const { culprit, reporter } = group.first;
   const subjects = subjectsOf(group);
-  // The controller manager logs what its controllers say in events.
+  // The controller manager's log repeats its controllers' events, so log lines count only if there is no event.
   const direct = group.all.filter(({ subject, isOfWorkload }) => !isOfWorkload && (subject || !group.first.subject));
   const repairs = direct.map(stepOf).filter(({ kind }) => kind === 'repair');
   const said = [...groupBy(direct, (one) => one.reporter)].map(([who, [one]]) => `${who} says: ${one?.message}`);
@@ -76,14 +76,14 @@ function findingOf(group: Group): Situation {
     title: `${reporter} cannot do its work${culprit ? `: ${culprit.object} ${culprit.state}` : ''}`,
     found: [...said.slice(0, SHOWN), ...(subjects.length > 0 ? [`affected: ${abbreviateNames(subjects)}`] : [])],
     place: 'users-objects',
-    ...(direct.some(({ subject }) => WAITING.includes(subject?.kind ?? '')) && { fails: 'workloads' }),
+    ...(direct.some(({ subject }) => WORKLOAD_KINDS.includes(subject?.kind ?? '')) && { fails: 'workloads' }),
     ...stepOf(group.first),
-    // An exemption is for one controller.
+    // Each repair exempts only one controller from the rule, so several controllers need all their repairs.
     ...(repairs.length > 1 && allOf(repairs)),
   };
 }
 
-/** Also those whose culprit another finding names. */
+/** All causes that block a controller, including those that another finding already reports. */
 export function complaintFindings({ complaints }: Reports): readonly Situation[] {
   return groupsOf(complaints).flatMap((group) => (group.first.isOfWorkload ? [] : findingOf(group)));
 }
@@ -96,7 +96,9 @@ export function complaintCauses(
 ): readonly Cause[] {
   const hasOwnObjects = situations.some(({ place }) => place === 'missing-objects' || place === 'edited-objects');
   const addons = (ifPresent(observed.kube)?.workloads ?? []).map(({ name }) => name);
-  const open = unreported(observed, complaints).filter(({ reporter }) => !(hasOwnObjects && addons.includes(reporter)));
+  const open = withoutKnownBlockers(observed, complaints).filter(
+    ({ reporter }) => !(hasOwnObjects && addons.includes(reporter)),
+  );
   return groupsOf(open)
     .filter(({ first }) => !first.isOfWorkload)
     .map((group) => {
@@ -112,8 +114,8 @@ export function complaintCauses(
     });
 }
 
-/** Without those whose culprit the dry runs of vital writes have found too. */
-function unreported({ inspection }: Observation, complaints: readonly Complaint[]): readonly Complaint[] {
+/** Drops complaints about a webhook or policy that the dry-run writes already report, so that it gets one finding. */
+function withoutKnownBlockers({ inspection }: Observation, complaints: readonly Complaint[]): readonly Complaint[] {
   const blockers = [
     ...(inspection?.blockedWrites ?? []).flatMap(({ by }) => by),
     ...(inspection?.refusal?.by ? [inspection.refusal.by] : []),
@@ -124,7 +126,7 @@ function unreported({ inspection }: Observation, complaints: readonly Complaint[
 
 export function workloadNotes(observed: Observation, { complaints }: Reports): readonly Finding[] {
   const more = 'docs/runbooks/controller-blocked.md';
-  const blocked = groupsOf(unreported(observed, complaints)).filter(({ first }) => first.isOfWorkload);
+  const blocked = groupsOf(withoutKnownBlockers(observed, complaints)).filter(({ first }) => first.isOfWorkload);
   const notes = blocked.slice(0, SHOWN).map((group): Finding => {
     const { culprit, reporter, message } = group.first;
     const { command, kind } = stepOf(group.first);

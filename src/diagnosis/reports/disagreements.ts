@@ -1,4 +1,4 @@
-// What machines must share, and do not. Where a majority agrees, the command makes the odd one follow. Pure.
+// Finds keys and flags in which a control plane differs from the majority of its peers. Pure.
 
 import { keySource, outvotedKeys } from '../../change/certificates/outvoted-keys.ts';
 import { ifManaged } from '../../cluster/advice/advice.ts';
@@ -17,7 +17,7 @@ import { controlPlanes } from '../../spec/types.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 
-/** A token, an object or a Service address is valid on one replica only if all have the same values. None is secret. */
+/** If these differ, one replica rejects tokens, objects or addresses that the others accept. No value is secret. */
 const SHARED_FLAGS: Readonly<Partial<Record<LayoutComponentName, readonly string[]>>> = {
   'kube-apiserver': [
     'api-audiences',
@@ -113,7 +113,7 @@ function oddFlags(spec: ClusterSpec, planes: readonly MachineInput[], voters: nu
     Object.entries(SHARED_FLAGS).flatMap(([component, flags]): Situation[] => {
       const layoutOf = ({ facts }: MachineInput) => facts.layout.components[component as LayoutComponentName];
       const manifest = layoutOf(plane)?.manifest;
-      // Replicas also differ while `up` changes one after the other.
+      // Replicas also differ during a rolling change, so only a manifest that was edited by hand counts.
       if (
         manifest === undefined ||
         (isOurs(spec, 'control-plane') && alteredFiles(plane.facts, [manifest]).length === 0)

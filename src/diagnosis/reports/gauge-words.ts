@@ -4,7 +4,7 @@ import { bytes } from '../../core/terminal/format.ts';
 import { NEAR } from '../../node/thresholds.ts';
 import type { Gauge } from './types.ts';
 
-/** The share of its limit from which it gets a warning. */
+/** The share of its limit from which a gauge gets a warning. */
 export function nearOf({ component, resource }: Gauge): number {
   if (component === 'machine' && resource === 'memory') return NEAR.machineMemory;
   return THRESHOLDS[resource] ?? NEAR.other;
@@ -19,7 +19,7 @@ const THRESHOLDS: Readonly<Record<string, number>> = {
 };
 
 export const shareOf = ({ used, limit }: Gauge): number => (limit > 0 ? used / limit : 0);
-/** After the loss of one control plane, where that takes more. */
+/** The share of the limit after the loss of one control plane, or the current share if that loss adds nothing. */
 export const worstShareOf = (gauge: Gauge): number => shareOf({ ...gauge, used: gauge.afterLoss ?? gauge.used });
 
 const OWNERS: Readonly<Record<string, string>> = {
@@ -68,7 +68,7 @@ export function amountOf({ resource, used, limit }: Gauge): string {
 
 const percentOf = (share: number): string => `${Math.round(100 * share)} %`;
 
-/** Empty where the loss of a control plane takes nothing more. */
+/** `up to 50 % if a control plane fails`, or empty if that loss would not raise the use. */
 export function afterLossOf(gauge: Gauge): string {
   const then = percentOf(worstShareOf(gauge));
   return then === percentOf(shareOf(gauge)) ? '' : `up to ${then} if a control plane fails`;

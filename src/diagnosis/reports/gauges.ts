@@ -28,16 +28,16 @@ export function addressCheckOf({ inspection }: Observation): AddonCheckResult | 
 }
 
 function withLoss(gauge: Gauge, all: readonly Gauge[]): Gauge {
-  const more = takenOver(gauge, all);
+  const more = extraUseAfterLoss(gauge, all);
   return more > 0 ? { ...gauge, afterLoss: gauge.used + Math.ceil(more) } : gauge;
 }
 
-/** An upper estimate of what it takes over from the busiest other replica. */
-function takenOver({ machine, component, resource, used }: Gauge, all: readonly Gauge[]): number {
+/** An upper estimate of the use that this replica gains if the busiest other one fails. */
+function extraUseAfterLoss({ machine, component, resource, used }: Gauge, all: readonly Gauge[]): number {
   if (component === 'machine')
     return all
       .filter((one) => one.machine === machine && one.resource === 'memory' && one.component !== 'machine')
-      .reduce((sum, one) => sum + takenOver(one, all), 0);
+      .reduce((sum, one) => sum + extraUseAfterLoss(one, all), 0);
   const others = all.filter(
     (one) => one.component === component && one.resource === resource && one.machine !== machine,
   );
@@ -66,10 +66,10 @@ function etcdGauges(spec: ClusterSpec, observed: Observation): readonly Gauge[] 
   });
 }
 
-/** A control plane was killed when etcd's data reached an eighth of its memory (docs/reference/measurements.md). */
+/** A control plane failed at an eighth, and survived a twelfth (docs/reference/measurements.md#a-full-cluster). */
 const MEMORY_PER_DATA = 12;
 
-/** A large list takes memory only while it runs, so the memory in use warns too late. */
+/** A large list takes memory only while it runs, so this compares etcd's data with the memory instead. */
 function dataGauges(spec: ClusterSpec, observed: Observation, reported: readonly Gauge[]): readonly Gauge[] {
   const used = Math.max(0, ...clusterView(spec, observed).members.map(({ status }) => status?.dbInUseBytes ?? 0));
   return controlPlanes(spec).flatMap(({ name }) => {

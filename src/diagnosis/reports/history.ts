@@ -20,11 +20,11 @@ import { type Exit, HISTORY_MS, type Reports } from './types.ts';
 const BOOT_MS = 180_000;
 /** Replicas that end this close to each other have one cause. */
 const TOGETHER_MS = 120_000;
-/** A kill that has not returned for this long needs no action. An OOM kill does, until its limit changes. */
+/** A kill is reported for this long. An OOM kill is reported for HISTORY_MS, or until the manifest changes. */
 const KILL_MS = 900_000;
 const SHOWN = 6;
-/** Each needs those before it. */
-const ORDER = ['containerd', 'kubelet', 'etcd', 'kube-apiserver'];
+/** Each component depends on those before it, so an earlier one is the likelier cause. */
+const DEPENDENCY_ORDER = ['containerd', 'kubelet', 'etcd', 'kube-apiserver'];
 
 export interface RecentEvent {
   /** ISO 8601: its last occurrence. */
@@ -67,7 +67,7 @@ export function recentEvents(observed: Observation, reports: Reports): readonly 
     atMs: lastOf(same),
     text: `${abbreviateNames(same.map(({ machine }) => machine))} booted`,
   }));
-  // Failures are kept before elections and boots.
+  // Only exits are limited in number, so that elections and boots cannot displace them.
   const kept = [...exits.sort((a, b) => b.atMs - a.atMs).slice(0, SHOWN), ...elections, ...boots];
   return kept.sort((a, b) => b.atMs - a.atMs).map(({ atMs, text }) => ({ at: new Date(atMs).toISOString(), text }));
 }
@@ -78,14 +78,15 @@ function killsOf(observed: Observation, reports: Reports): readonly (readonly [E
   const open = exitsOf(observed, reports).filter(({ machine, component, how, atMs }) => {
     const { files = {}, layout, manifestsChangedMs = 0 } = observed.machines[machine]?.facts ?? {};
     if ((files[`${layout?.manifestsDir}/${component}.yaml`]?.mtimeMs ?? 0) > atMs) return false;
-    // The kubelet kills what fails its liveness probe while other machines are away, and a restore stops all.
+    // The kubelet kills what fails its liveness probe while other machines are down, and a restore stops all pods.
     const isOfOutage = manifestsChangedMs > atMs || bootsMs.some((bootMs) => bootMs > atMs - scaled(BOOT_MS));
     return (
       how === 'oom' ||
-      (how === 'killed' && ORDER.includes(component) && !isOfOutage && observed.takenAtMs - atMs < KILL_MS)
+      (how === 'killed' && DEPENDENCY_ORDER.includes(component) && !isOfOutage && observed.takenAtMs - atMs < KILL_MS)
     );
   });
-  const rank = (component: string) => (ORDER.includes(component) ? ORDER.indexOf(component) : ORDER.length);
+  const rank = (component: string) =>
+    DEPENDENCY_ORDER.includes(component) ? DEPENDENCY_ORDER.indexOf(component) : DEPENDENCY_ORDER.length;
   const sorted = open.toSorted(
     (a, b) => rank(a.component) - rank(b.component) || Number(b.how === 'oom') - Number(a.how === 'oom'),
   );
@@ -108,7 +109,7 @@ function downIn(situations: readonly Situation[], component: string): readonly S
   );
 }
 
-function afterKill(spec: ClusterSpec, observed: Observation, exits: readonly [Exit, ...Exit[]]): NextStep {
+function stepAfterKill(spec: ClusterSpec, observed: Observation, exits: readonly [Exit, ...Exit[]]): NextStep {
   const [{ machine, component, how, pod, isMachineFull }] = exits;
   if (how !== 'oom')
     return inspectWith(
@@ -141,7 +142,7 @@ export function sharedFailures(
     const [{ component, how }] = exits;
     const machines = machinesIn(exits);
     const symptoms = downIn(situations, component);
-    // What depends on it needs a moment to recover from an OOM kill.
+    // A recent OOM kill counts as an outage, because the components that depend on this one recover later.
     const isDown = symptoms.length > 0 || (how === 'oom' && observed.takenAtMs - lastOf(exits) < scaled(TOGETHER_MS));
     const finding: Situation = {
       id: 'replicas-failed',
@@ -157,7 +158,7 @@ export function sharedFailures(
           : []),
       ],
       machines,
-      ...afterKill(spec, observed, exits),
+      ...stepAfterKill(spec, observed, exits),
     };
     return { finding, symptoms, precedes: (one) => isDown && (isSymptom(one) || one.id === 'no-leader-elected') };
   });
@@ -187,7 +188,7 @@ function failingEverywhere(component: string, down: readonly Situation[]): reado
   });
 }
 
-/** One OOM kill is no outage yet. */
+/** Notes for OOM kills that have caused no outage, and that no other finding reports. */
 export function killNotes(
   spec: ClusterSpec,
   observed: Observation,
@@ -199,7 +200,7 @@ export function killNotes(
   return killsOf(observed, reports)
     .filter(([first]) => first.how === 'oom' && !isReported(first))
     .map((exits) => {
-      const { command, kind, does } = afterKill(spec, observed, exits);
+      const { command, kind, does } = stepAfterKill(spec, observed, exits);
       const killed = `${exits[0].component} ran out of memory on ${exits[0].machine}, ${age(observed.takenAtMs - lastOf(exits))} ago`;
       const stored = growsWithObjects(exits[0].component, 'memory') ? storedLines(reports.stored) : [];
       const title = [killed, ...stored, `The command ${does}`].join('. ');

@@ -42,7 +42,7 @@ const COUNT_OBJECTS = `quorate kubectl get --raw /metrics | awk '/^apiserver_(st
 
 type Group = readonly [Gauge, ...Gauge[]];
 
-/** The fullest first, and those of one resource together. */
+/** The gauges that are near their limit, grouped by component and resource, the fullest first. */
 function groupsOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Group[] {
   const full = gaugesOf(spec, observed, reports).filter((one) => worstShareOf(one) >= nearOf(one));
   const sorted = full.sort((a, b) => shareOf(b) - shareOf(a));
@@ -52,7 +52,7 @@ function groupsOf(spec: ClusterSpec, observed: Observation, reports: GaugeReport
   ][];
 }
 
-/** What only refuses more, or has a finding of its own when it is full, stays a note. */
+/** Some limits stay a note: they only refuse new objects, or another finding reports them when they are reached. */
 function isReached([first]: Group): boolean {
   const staysNote =
     ['machine', 'cluster'].includes(first.component) || ['database', 'data', 'disk'].includes(first.resource);
@@ -93,7 +93,7 @@ function stepOf(spec: ClusterSpec, observed: Observation, gauges: Group): NextSt
   const names = namesOf(gauges);
   if (component === 'kernel')
     return repairWith(
-      onMachines(names, 'sysctl', '-w', `${resource}=${Math.max(4 * limit, USUAL[resource] ?? 0)}`),
+      onMachines(names, 'sysctl', '-w', `${resource}=${Math.max(4 * limit, USUAL_SYSCTLS[resource] ?? 0)}`),
       'raises it until the next boot; to keep it, add it to the sysctls of cluster.yaml',
     );
   if (resource === 'database')
@@ -149,8 +149,8 @@ function stepOf(spec: ClusterSpec, observed: Observation, gauges: Group): NextSt
   return inspectWith(show, `shows which processes on ${source} hold the connections; stop the one that leaks them`);
 }
 
-/** What quorate sets, or the kernel on a small machine. */
-const USUAL: Readonly<Record<string, number>> = {
+/** The values that quorate sets on a small machine. A repair raises a sysctl at least to these. */
+const USUAL_SYSCTLS: Readonly<Record<string, number>> = {
   'fs.inotify.max_user_instances': 8192,
   'fs.inotify.max_user_watches': 524_288,
   'net.netfilter.nf_conntrack_max': 131_072,
@@ -197,7 +197,7 @@ export function moreMemory(
   return inspectWith(COUNT_OBJECTS, `shows the kinds with the most objects; delete what is not needed, or ${raise}`);
 }
 
-/** A full table or queue fails whatever needs it, so a limit comes before all that has no known cause. */
+/** A full table or queue breaks whatever needs it, so a limit precedes every finding without a known cause. */
 export function limitCauses(
   spec: ClusterSpec,
   observed: Observation,
@@ -263,7 +263,7 @@ function throttling({ throttled }: Reports): readonly Situation[] {
 }
 
 export function limitNotes(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Finding[] {
-  // A pool for which a Service waits is a fault of its add-on's check.
+  // If a Service already waits for an address, MetalLB's check reports the full pool.
   const isReported = ([{ resource }]: Group) => resource === 'pool' && addressCheckOf(observed)?.problems.length;
   const near = groupsOf(spec, observed, reports).filter((gauges) => !isReached(gauges) && !isReported(gauges));
   return near.map((gauges) => {

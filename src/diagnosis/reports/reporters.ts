@@ -1,4 +1,4 @@
-// The components whose complaints are the cluster's, by their names in events, with the users that they write as.
+// The cluster's own components, by their names in events, and the users as which they write to the API.
 
 import { METALLB_NAMESPACE } from '../../node/addons/metallb/metallb.ts';
 
@@ -37,6 +37,6 @@ export const userOf = (reporter: string): string | undefined => USERS.get(report
 
 export const isOfCluster = (reporter: string): boolean => USERS.has(reporter) || OTHERS.test(reporter);
 
-/** These stand for a user: what refuses their objects usually means to. */
+/** These controllers create a user's objects, so a rule that refuses their writes is usually intended. */
 export const createsWorkloads = (reporter: string): boolean =>
   /^(replicaset|replication|daemonset|statefulset|deployment|job|cronjob)-controller$/.test(reporter);

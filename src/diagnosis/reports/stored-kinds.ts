@@ -5,7 +5,7 @@ import { bytes, count } from '../../core/terminal/format.ts';
 import type { Cause } from '../fold.ts';
 import type { StoredKind } from './types.ts';
 
-/** These hold all objects in memory, or the machine does for them. */
+/** The memory use of these components, and so of their machine, grows with the number of objects. */
 const HOLDERS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'machine'];
 
 export function growsWithObjects(component: string, resource: string): boolean {

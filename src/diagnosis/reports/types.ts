@@ -7,7 +7,7 @@ import type { Finding } from '../../cluster/findings/finding.ts';
 export const HISTORY_MS = 3_600_000;
 
 export interface Reports {
-  /** Only those that still hold. */
+  /** Only complaints whose cause still exists. */
   readonly complaints: readonly Complaint[];
   /** Claims that keep a pod Pending. */
   readonly claims?: readonly Finding[];
@@ -43,9 +43,9 @@ export interface StoredKind {
 export interface Headroom {
   /** What is nearest to its limit, now or after the loss of one control plane. */
   readonly nearest?: Gauge & {
-    /** The higher of both uses, from 0 to 1. */
+    /** The share of the limit, from 0 to 1, after the loss of a control plane if that is higher. */
     readonly share: number;
-    /** It has a warning. */
+    /** The share is high enough for a warning. */
     readonly isNear: boolean;
     readonly text: string;
   };
@@ -62,7 +62,7 @@ export interface ObjectName {
 /** A component says that it cannot do its work: in an event, a condition or its log. */
 export interface Claim {
   readonly reporter: string;
-  /** What it works on. A log line has none. */
+  /** The object that the component works on. A log line has none. */
   readonly subject?: ObjectName & { readonly uid?: string };
   readonly reason: string;
   readonly message: string;
@@ -77,14 +77,14 @@ export interface Culprit extends NextStep {
   readonly object: string;
   /** Reads after the object: `refuses its writes`. */
   readonly state: string;
-  /** It is the application's own, or does what it is meant to do. */
+  /** The object belongs to the application, or refuses on purpose. */
   readonly isOfWorkload?: boolean;
   /** The names under which other findings may report it. */
   readonly blockers?: readonly string[];
 }
 
 export interface Complaint extends Pick<Claim, 'reporter' | 'subject' | 'reason'> {
-  /** Masked. */
+  /** With secrets masked. */
   readonly message: string;
   readonly culprit?: Culprit;
   /** It blocks a workload, and is no fault of the cluster. */
@@ -95,7 +95,7 @@ export interface MachineReport {
   readonly machine: string;
   readonly bootMs: number;
   readonly exits: readonly Exit[];
-  /** Those that its etcd member has won. */
+  /** The elections that its etcd member has won. */
   readonly elections: readonly Election[];
   readonly gauges: readonly Gauge[];
   readonly unread: readonly string[];
@@ -130,7 +130,7 @@ export interface Gauge {
   /** `memory`, `files`, `tasks`, `connections`, `database`, `data`, `disk`, `subnets`, `services`, `pool`, a sysctl. */
   readonly resource: string;
   readonly used: number;
-  /** 0: it has none. */
+  /** 0 means no limit. */
   readonly limit: number;
   /** An upper estimate of the use after the loss of another control plane. Absent if it stays the same. */
   readonly afterLoss?: number;
@@ -145,6 +145,6 @@ export interface ThrottledLevel {
   readonly machine: string;
   readonly rejected: number;
   readonly waiting: number;
-  /** The FlowSchemas that lead to it, and that the API server does not maintain. */
+  /** The user's own FlowSchemas that send requests to this level. */
   readonly usersSchemas: readonly string[];
 }

@@ -1,4 +1,4 @@
-// Whether something of the cluster keeps a user's pod, claim or Service waiting. Pure.
+// Whether a fault of the cluster keeps a user's pod, claim or Service waiting. Pure.
 
 import { type CheckedCondition, checked, failed, NOT_CHECKED, ok, unknown } from '../../cluster/findings/condition.ts';
 import type { Evidence } from '../evidence.ts';
