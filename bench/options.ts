@@ -22,7 +22,9 @@ export const PARTS = [
 ] as const;
 export type Part = (typeof PARTS)[number];
 /** The other parts are only printed: their figures support no choice of a reader. */
-export const PARTS_WITH_TABLE: readonly Part[] = PARTS.filter((part) => !['idle', 'heartbeats', 'ssh'].includes(part));
+export const PARTS_WITH_TABLE: readonly Part[] = PARTS.filter(
+  (part) => !['idle', 'heartbeats', 'size', 'ssh'].includes(part),
+);
 const USED_SIZES = [0, 5 * USUAL_PODS].join();
 const TOOLS = ['stock', 'tuned', 'quorate', 'cilium'] as const;
 

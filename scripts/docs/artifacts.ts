@@ -32,10 +32,9 @@ export function renderArtifactsPage(): string {
       '## Binaries on the machines',
       table(['binaries', 'version', 'directory'], binaryRows(of('binary'))),
       '## Container images',
-      table(
-        ['image', 'reference'],
-        of('image').map(({ name, reference }) => [name, code(reference)]),
-      ),
+      of('image')
+        .map(({ reference }) => `- ${code(reference)}`)
+        .join('\n'),
       '## Manifests',
       table(
         ['manifest', 'version'],

@@ -45,7 +45,7 @@ export async function renderCliPage(): Promise<string> {
     );
   return page(
     'Command line',
-    'This page lists each command with its options and exit codes. Read `quorate COMMAND --help` before you use one: it has the full description, with limits and examples. Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
+    'This page lists each command with its options and exit codes. Read `quorate COMMAND --help` before you use one: it has the full description, with arguments, limits and examples. Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
     [
       '## Global options',
       'Every command but `kubectl` and `hubble observe` takes these options:',
@@ -105,7 +105,7 @@ function commonest(options: readonly string[]): string {
 
 /** Shorter texts are easier to read again than to look up. */
 const LONG_TEXT = 80;
-/** The description of an option or argument. */
+/** The description of an option. */
 const DESCRIPTION = /(?<=^ {2}\S+(?: \S+)* {2,})\S.*(?:\n {6,}\S.*)*/gm;
 
 /** A long description stands at the first command that has it. */
@@ -123,7 +123,7 @@ function withoutRepeats(helps: readonly Help[]): readonly Help[] {
 }
 
 /**
- * A help text without the options of the tables, its examples, and its subcommands, which have their own sections.
+ * A help text without its arguments and examples, the options of the tables, and its subcommands, which have sections.
  * An option stays if this command describes it differently.
  */
 function ownPart(help: string, global: readonly string[], shared: readonly string[]): string {
@@ -133,6 +133,6 @@ function ownPart(help: string, global: readonly string[], shared: readonly strin
   const own = (list: string) => list.replace(OPTION, (option) => (isInTable(option) ? '' : option));
   return help
     .replace(OPTION_LIST, (list) => (/^ {2}-/m.test(own(list)) ? own(list) : ''))
-    .replace(/^(?:Commands|Quorate itself|Examples):\n(?:.+\n)+\n?/gm, '')
+    .replace(/^(?:Arguments|Commands|Quorate itself|Examples):\n(?:.+\n)+\n?/gm, '')
     .replace(' [options]', `${named.join('')}${options.every(isInTable) ? '' : ' [options]'}`);
 }

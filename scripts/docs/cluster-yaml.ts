@@ -49,7 +49,7 @@ function withoutRepeats(fields: readonly FieldReference[]): readonly FieldRefere
     if (repeated.has(field.path)) return [];
     const children = below(fields, field);
     if (children.length < 2) return [field];
-    const key = JSON.stringify(children);
+    const key = JSON.stringify(children.map((child) => ({ ...child, example: undefined })));
     const first = firstWith.get(key);
     if (first === undefined) {
       firstWith.set(key, field.path);
@@ -63,9 +63,12 @@ function withoutRepeats(fields: readonly FieldReference[]): readonly FieldRefere
 /** An example adds nothing if the type lists the values, or if a default or the rows below show one. */
 function meaning(fields: readonly FieldReference[], field: FieldReference): string {
   const isObvious = /^(boolean|integer|".*"|.* \| .*)$/.test(field.type) || field.default === field.example;
+  // A description that names the default also covers its exceptions.
+  const hasDefault = field.default !== undefined && !/\bDefaults?:/.test(field.description);
+  const text = hasDefault ? `${field.description} Default: ${code(field.default ?? '')}.` : field.description;
   return field.example === undefined || isObvious || below(fields, field).length > 0
-    ? field.description
-    : `${field.description} Example: ${code(field.example)}`;
+    ? text
+    : `${text} Example: ${code(field.example)}`;
 }
 
 export function renderClusterYamlPage(): string {
@@ -73,14 +76,13 @@ export function renderClusterYamlPage(): string {
   const rows = withoutRepeats(fields).map((field) => [
     code(field.path),
     `${field.type}${field.required ? ', required' : ''}`,
-    code(field.default ?? ''),
     meaning(fields, field),
   ]);
   return page(
     'cluster.yaml',
     'This file describes one cluster. `quorate init` writes a short one, and `quorate validate` checks it. Editors can complete the fields with [schema/cluster.schema.json](../../schema/cluster.schema.json): copy it beside your file, and add the first line `# yaml-language-server: $schema=cluster.schema.json`.',
     [
-      table(['field', 'type', 'default', 'meaning'], rows),
+      table(['field', 'type', 'meaning'], rows),
       ...[
         '## Flags and fields that quorate sets',
         '[Kubernetes settings](../guides/settings.md) accept all component flags and fields except these:',

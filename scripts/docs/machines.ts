@@ -1,4 +1,4 @@
-import { allUnitsOf, CATALOGUE, pathsOf } from '../../src/node/catalogue.ts';
+import { CATALOGUE, pathsOf } from '../../src/node/catalogue.ts';
 import type { Component } from '../../src/node/component.ts';
 import { LOCAL_DIFFERENCES } from '../../src/spec/local-differences.ts';
 import { code, page, table } from './markdown.ts';
@@ -14,16 +14,10 @@ export function renderMachinesPage(): string {
     'What quorate installs on the machines of a cluster. `quorate plan` compares it with cluster.yaml, and `quorate reset` removes it. "In turn" means one machine at a time, rolled back on failure.',
     [
       table(
-        ['component', 'runs on', 'what it does', 'systemd units', 'updated'],
-        CATALOGUE.map((component) => [
-          component.id,
-          component.runsOn.name,
-          component.about,
-          allUnitsOf(component).map(code).join(', '),
-          CHANGE[component.change],
-        ]),
+        ['component', 'runs on', 'what it does', 'updated'],
+        CATALOGUE.map((component) => [component.id, component.runsOn.name, component.about, CHANGE[component.change]]),
       ),
-      '## Files',
+      '## Files and systemd units',
       table(
         ['component', 'files'],
         CATALOGUE.map((component) => [

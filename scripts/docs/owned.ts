@@ -11,10 +11,20 @@ function rowsOf(title: string, names: OwnedNames, prefix = ''): readonly (readon
   return [...reasons].map(([why, all]) => [title, all.join(', '), why]);
 }
 
+/** Components with the same names and reason share a row. */
+function merged(rows: readonly (readonly string[])[]): readonly (readonly string[])[] {
+  const found = new Map<string, readonly string[]>();
+  for (const [title = '', ...rest] of rows) {
+    const [others] = found.get(rest.join()) ?? [];
+    found.set(rest.join(), [others === undefined ? title : `${others}, ${title}`, ...rest]);
+  }
+  return [...found.values()];
+}
+
 export function ownedTable(): string {
   const rows = [
     ...Object.entries(OWNED_FLAGS).flatMap(([component, names]) => rowsOf(component, names, '--')),
     ...Object.entries(OWNED_FIELDS).flatMap(([type, names]) => rowsOf(type, names)),
   ];
-  return table(['component or type', 'flags and fields', 'reason'], rows);
+  return table(['component or type', 'flags and fields', 'reason'], merged(rows));
 }

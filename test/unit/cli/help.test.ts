@@ -47,7 +47,7 @@ describe('help', () => {
     },
   );
 
-  // The texts of all commands are in docs/reference/cli.md, which a test keeps current.
+  // The options of all commands are in docs/reference/cli.md, which a test keeps current.
   it.each(['machine', 'drill run'])('has the expected layout for %s', async (name) => {
     const { stdout } = await cli([...name.split(' '), '--help']);
     await expect(stdout).toMatchFileSnapshot(`../../golden/cli/help-${name.replace(' ', '-')}.txt`);
