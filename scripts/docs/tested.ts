@@ -219,6 +219,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/operate',
     never: 'wrong clocks; adopted: all but `etcd-follower-kill`',
   },
+  'the dashboard, runs in progress': { local: 'clusters/dashboard' },
   'monitoring and alerts': { local: 'monitoring/alerts', ssh: `${years('monitoring')} ${outages('shutdown-late')}` },
   'a change from flannel to Cilium': { local: 'change/pod-network', adopted: NO },
   ClusterMesh: { local: 'clusters/mesh', never: "more than two clusters, a peer's return, a replaced CA" },

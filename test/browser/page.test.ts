@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { HOSTILE, type StateName } from '../helpers/dashboard/states.ts';
+import { eventually } from '../helpers/eventually.ts';
 import { useBrowser } from './browser.ts';
 
 /** Transferred in all; the aim is less than half of it. */
@@ -63,13 +64,16 @@ describe('the page', () => {
 
   it('keeps following the activity after the window has narrowed', async () => {
     const { page, served } = await open('restoring');
+    let t = Date.now();
     const log = (text: string) =>
-      served.source.tell({ type: 'activity', data: { t: Date.now(), run: 'up', text, level: 'info' } });
+      served.source.tell({ type: 'activity', data: { t: ++t, run: 'up', text, level: 'info' } });
+    const view = () =>
+      page.locator('.log').evaluate(({ scrollTop, clientHeight, scrollHeight, lastChild }) => ({
+        isAtEnd: scrollTop + clientHeight > scrollHeight - 20,
+        last: lastChild?.textContent,
+      }));
     const untilAtEnd = (text: string) =>
-      page.waitForFunction((last) => {
-        const { scrollTop = 0, clientHeight = 0, scrollHeight = 0, textContent } = document.querySelector('.log') ?? {};
-        return textContent?.endsWith(last) && scrollTop + clientHeight > scrollHeight - 20;
-      }, text);
+      eventually(async () => expect(await view()).toEqual({ isAtEnd: true, last: expect.stringMatching(`${text}$`) }));
     for (let line = 1; line <= 40; line++) log(`${'a line that wraps in a narrow window, '.repeat(3)}${line}`);
     await untilAtEnd('40');
     await page.setViewportSize({ width: 360, height: 740 });
@@ -91,8 +95,11 @@ describe('the page', () => {
       steps: 0,
       path: '',
     } as const;
-    served.source.tell({ type: 'runs', data: [{ ...run, startedMs: Date.now() - 7_300_000 }] });
-    await page.locator('.rows .fact', { hasText: 'for 2h' }).waitFor();
+    // A page that reconnects loads the recorded runs again.
+    await eventually(async () => {
+      served.source.tell({ type: 'runs', data: [{ ...run, startedMs: Date.now() - 9_000_000 }] });
+      expect((await page.locator('.rows .fact').allTextContents())[0]).toMatch(/^for 2h/);
+    });
     await page.context().close();
   });
 

@@ -46,8 +46,13 @@ export interface DownReport {
 export function down(ctx: Context, spec: ClusterSpec, options: DownOptions): Promise<DownReport> {
   requireLevel(spec, 'built', 'quorate down', 'to remove quorate and keep the cluster: quorate release');
   const fleet = openFleet(ctx, spec, options);
-  return changeCluster(ctx, spec, { verb: 'down', isLast: true }, async ({ alone }) => {
-    if (fleet.provider) return destroy(ctx, fleet, options.confirm);
+  return changeCluster(ctx, spec, { verb: 'down', isLast: true }, async ({ alone, description }) => {
+    // Local machines are removed without the operator lock.
+    const confirm: DownOptions['confirm'] = async (...what) => {
+      await options.confirm(...what);
+      description.widen({ isWhole: true });
+    };
+    if (fleet.provider) return destroy(ctx, fleet, confirm);
     const observed = await observe(ctx, fleet, { parts: [] });
     refuseForeignMachines(spec, observed, 'down');
     return alone({ fleet, observed }, async (own) => {
