@@ -75,7 +75,8 @@ export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
     ...situations.filter(isLast),
     ...notesDuringRun(evidence.observed, withoutRepeatedRun(situations, milderIn(spec, evidence, situations))),
   ]);
-  const conditions = [...evaluate(HEALTH_CONDITIONS, spec, evidence.observed), workloadsServed(evidence)];
+  const others = evaluate(HEALTH_CONDITIONS, spec, evidence.observed);
+  const conditions = [...others, workloadsServed(evidence, others)];
   return {
     findings,
     verdict: verdictOf(findings, conditions),

@@ -79,6 +79,14 @@ it('events that cannot be read leave the verdict unknown', () => {
   });
 });
 
+it('the condition workloads does not pass beside another that fails', () => {
+  const observed = withFacts(healthy, 'w1', () => ({ clockSkewMs: 9_000 }));
+  expect(judge(spec, { observed, reports: NOTHING }).conditions.at(-1)).toMatchObject({
+    id: 'workloads',
+    state: 'skipped',
+  });
+});
+
 describe('the pool of addresses', () => {
   const pools = [{ spec: { addresses: ['192.0.2.1-192.0.2.2'] } }];
   const service = (name: string, ip?: string, annotations = {}) => ({
