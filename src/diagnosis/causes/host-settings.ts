@@ -124,9 +124,10 @@ function ofProblems(problems: readonly ConditionProblem[], hosts: Hosts): readon
 
 const INSPECT = { kind: 'inspect', command: 'quorate doctor', does: 'shows what the machine needs' } as const;
 
-function stoppedPods({ machine }: FoundCause): Situation {
-  const found = ['running pods are not affected'];
-  return { ...INSPECT, id: 'node-broken', title: `${machine} cannot start pods`, found, machine, breaks: 'pod-starts' };
+function stoppedPods({ machine, strandsPods }: FoundCause): Situation {
+  const found = [`${strandsPods ? 'older' : 'running'} pods are not affected`];
+  const title = strandsPods ? `other nodes do not reach new pods on ${machine}` : `${machine} cannot start pods`;
+  return { ...INSPECT, id: 'node-broken', title, found, machine, breaks: 'pod-starts' };
 }
 
 function causeOf(group: readonly Required<Explained>[], hosts: Hosts): SettingCause {

@@ -23,7 +23,9 @@ export function lowestLayers(findings: readonly Situation[]): readonly Cause[] {
     const { on = machines, isContained, layer } = finding;
     const names = on === 'any' ? brokenFor(machines, lowest) : on;
     const causes = names.flatMap((name) => lowest.get(name) ?? []);
-    if (layer !== 'machine' && causes.length > 0 && causes.length === names.length) causesOf.set(finding, causes);
+    // No fault of the cluster puts something foreign on a host.
+    const mayFollow = layer !== 'machine' && finding.place !== 'host';
+    if (mayFollow && causes.length > 0 && causes.length === names.length) causesOf.set(finding, causes);
     else if (!isContained && layer !== 'add-ons')
       for (const name of names) lowest.set(name, lowest.get(name) ?? finding);
   }

@@ -16,6 +16,7 @@ export interface HostCause {
   readonly isNamed: boolean;
   /** It is wrong on any machine, whatever the peers have. */
   readonly isFault: boolean;
+  readonly strandsPods?: true;
   /** It only lies in the layer that fails. An error that points elsewhere counts for more. */
   readonly isWeak: boolean;
   /** Where there is no fix: what shows the difference on the machine. */
@@ -116,6 +117,7 @@ function causeOf(
     place: trait.place ?? source.place,
     isNamed,
     isFault: trait.fault !== undefined,
+    ...(trait.fault?.strandsPods && { strandsPods: true }),
     isWeak,
     ...(fix && mayUndo
       ? { fix: { argv: fix, does } }

@@ -1,5 +1,8 @@
 // Traits of links and routes.
+
 import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/network/cidr.ts';
+import { vxlanPortOf } from '../../spec/network/ports.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type Host, type Link, OTHER_NIC, PODS, type Trait, type TraitSource, UPLINK, wordsOf } from './trait.ts';
 
 /** What a kernel or a driver chooses by itself. */
@@ -12,6 +15,7 @@ export const links: TraitSource = {
   isNetwork: true,
   read: (host) => [
     ...host.links.flatMap((link) => linkTraits(host, link)),
+    ...host.links.flatMap((link) => foreignTunnel(host, link)),
     ...host.lines('qdiscs').flatMap((line): Trait[] => {
       const [, kind = '', , , name = '', parent] = wordsOf(line);
       if (host.device(name) === undefined || DEFAULT_QDISCS.includes(kind)) return [];
@@ -30,6 +34,30 @@ export const links: TraitSource = {
     }),
   ],
 };
+
+/** Linux allows only one kind of VXLAN device on a port. An earlier pod network may have left its own. */
+function foreignTunnel({ spec }: Host, { ifname, flags = [], linkinfo }: Link): readonly Trait[] {
+  const { cni, former } = spec.networking;
+  const port = vxlanPortOf(spec.networking);
+  const isOwn = !isOurs(spec, 'pod-network') || cni === 'none' || former !== undefined || ifname.startsWith(cni);
+  if (isOwn || linkinfo?.info_kind !== 'vxlan' || linkinfo.info_data?.port !== port || !flags.includes('UP')) return [];
+  const text = `the foreign VXLAN device ${ifname} holds UDP port ${port}`;
+  return [
+    {
+      key: `holder ${port}/udp`,
+      text,
+      // A setting is never missing, so only its fault counts.
+      only: 'missing',
+      value: '',
+      weight: 9,
+      breaks: 'nothing',
+      signs: /(flannel\.\d+|vxlan).*address already in use/i,
+      fault: { text },
+      undoes: `takes ${ifname} down, so that ${cni} gets the port at its next start`,
+      undo: () => ['ip', 'link', 'set', ifname, 'down'],
+    },
+  ];
+}
 
 function linkTraits(host: Host, { ifname, flags = [], mtu, master, linkinfo }: Link): readonly Trait[] {
   const device = host.device(ifname);

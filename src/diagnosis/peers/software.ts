@@ -4,8 +4,9 @@ import { placeOfPath } from '../../cluster/findings/error-places.ts';
 import { stopHolder } from '../../cluster/health/layers/taken-ports.ts';
 import { isSecretName } from '../../core/secrets/secret-patterns.ts';
 import { OBSERVED_UNITS } from '../../node/catalogue.ts';
-import { WRITTEN_DIR } from '../../node/paths.ts';
+import { CILIUM_CONFLIST_PATH, CONFLIST_PATH, HOLD_CONFLIST_PATH, WRITTEN_DIR } from '../../node/paths.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../../spec/network/ports.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { clusterPorts, type Host, inTurn, naming, type Trait, type TraitSource, wordsOf } from './trait.ts';
 
 /** Services that change packets, addresses, cgroups or the clock, or that the kubelet needs. */
@@ -240,7 +241,8 @@ const ADDITION =
 const CNI_CONFIGURATION = /^\/etc\/cni\/net\.d\/[^/]+\.(conf|conflist|json)$/;
 
 /** A file's first record has no line. */
-function fileTraits({ facts, neutral, lines }: Host, record: string): readonly Trait[] {
+function fileTraits(host: Host, record: string): readonly Trait[] {
+  const { facts, neutral, lines } = host;
   const [path = '', ...fields] = record.split('\t');
   const line = fields.join(' ').trim();
   if (/^[#;]/.test(line) || (line === '' && fields.join('') !== '')) return [];
@@ -266,13 +268,30 @@ function fileTraits({ facts, neutral, lines }: Host, record: string): readonly T
   // The runtime and systemd ignore other extensions.
   const disable = ['mv', path, `${path}.disabled`];
   if (CNI_CONFIGURATION.test(path) && written === undefined)
-    return [{ ...file, hazardIf: 'extra', breaks: 'anything', undo: () => disable }];
+    return [{ ...file, hazardIf: 'extra', breaks: 'anything', undo: () => disable, ...displacing(host, path) }];
   const [, dropIn, , environment] = ADDITION.exec(path) ?? [];
   const program = dropIn ?? environment;
   if (program === undefined || written !== undefined) return [file];
   const undo = () => inTurn(disable, ['systemctl', 'daemon-reload'], ['systemctl', 'restart', program]);
   // The node has worked with an old file.
   return [{ ...file, undo, ...(lines('recent-files').includes(path) && { weight: 8 }) }];
+}
+
+/** containerd uses the first configuration. Multus may come first: it hands pods on to the cluster's network. */
+function displacing({ spec, lines }: Host, path: string): Partial<Trait> {
+  const { cni, former } = spec.networking;
+  const own = { flannel: CONFLIST_PATH, cilium: CILIUM_CONFLIST_PATH, none: '' }[cni];
+  if (!isOurs(spec, 'pod-network') || former !== undefined || path >= own || path === HOLD_CONFLIST_PATH) return {};
+  const content = lines('files').filter((line) => line.startsWith(`${path}\t`));
+  if (!content.some((line) => line.includes('"host-local"')) || content.some((line) => /multus/.test(line))) return {};
+  return {
+    fault: {
+      text: `${path} comes before ${own}, and assigns addresses of its own`,
+      stopsPods: true,
+      strandsPods: true,
+    },
+    undoes: 'disables the file; then replace the pods that have started on this node since it appeared',
+  };
 }
 
 /** The errors that a line of configuration can cause. */

@@ -46,7 +46,12 @@ export interface Trait {
   /** What a hazardous or heavy deviation explains without such an error. Default: follows from its source. */
   readonly breaks?: 'network' | 'node' | 'anything' | 'nothing';
   /** Set if it is wrong on any machine. */
-  readonly fault?: { readonly text: string; readonly stopsPods?: true };
+  readonly fault?: {
+    readonly text: string;
+    readonly stopsPods?: true;
+    /** With `stopsPods`: new pods start, and are unreachable. */
+    readonly strandsPods?: true;
+  };
 }
 
 export interface Link {
@@ -54,7 +59,7 @@ export interface Link {
   readonly flags?: readonly string[];
   readonly mtu?: number;
   readonly master?: string;
-  readonly linkinfo?: { readonly info_kind?: string };
+  readonly linkinfo?: { readonly info_kind?: string; readonly info_data?: { readonly port?: number } };
 }
 
 export interface Host {

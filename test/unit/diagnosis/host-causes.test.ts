@@ -257,3 +257,25 @@ it.each([
   expect(advice(seen, [ownSocket], ['cp2'])).toEqual([]);
   expect(commands(advice(seen, [holder, ownSocket], ['cp2']))).toEqual(['quorate machine exec cp2 -- kill 4242']);
 });
+
+it("a foreign VXLAN device on flannel's port is named by flannel's error", () => {
+  const device = { ifname: 'cilium_vxlan', flags: ['UP'], linkinfo: { info_kind: 'vxlan', info_data: { port: 8472 } } };
+  const edit: Edit = [/(?<=@links\n\[)/, `${JSON.stringify(device)},`];
+  const error = 'failed to set interface flannel.1 to UP state: address already in use';
+  expect(advice(cutOff('w1'), [edit], ['w1'], error)[0]).toMatchObject({
+    title: expect.stringContaining('the foreign VXLAN device cilium_vxlan holds UDP port 8472'),
+    command: 'quorate machine exec w1 -- ip link set cilium_vxlan down',
+  });
+});
+
+it.each([
+  ['10-containerd-net.conflist', 'bridge', 1],
+  ['87-podman.conflist', 'bridge', 0],
+  ['00-multus.conf', 'multus', 0],
+])('the CNI configuration %s with %s gives %i faults while every check passes', (name, type, faults) => {
+  const path = `/etc/cni/net.d/${name}`;
+  const edit = add('files', `${path}\t\n${path}\t{ "type": "${type}", "ipam": { "type": "host-local" } }`);
+  expect(commands(advice(healthy, [edit]))).toEqual(
+    Array(faults).fill(`quorate machine exec w1 -- mv ${path} ${path}.disabled`),
+  );
+});

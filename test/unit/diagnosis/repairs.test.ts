@@ -74,6 +74,13 @@ describe("the host's own etcd on the member's port", () => {
     expect(() => refuseQuorumRisk(spec, { ...taken, etcd }, other)).toThrow(`cp3: ${NAMED}`);
   });
 
+  it('is no consequence of a fault in a lower layer', () => {
+    const seen = withFacts(taken, 'cp3', ({ units }) => ({
+      units: { ...units, 'kubelet.service': { active: false, enabled: true, activeSinceMs: 0, state: 'inactive' } },
+    }));
+    expect(situationsIn(seen)[0]?.title).toBe(`${NAMED} on cp3`);
+  });
+
   it("is left alone if it responds with the member's ID", () => {
     expect(situationsIn(listening(healthy, HOSTS_ETCD))).toEqual([]);
   });
@@ -103,6 +110,18 @@ it.each([
   ['the socket for metrics', `${address}:10259 1 systemd /init.scope 9000`, {}],
 ])('%s is not foreign', (_what, record, running) => {
   expect(listening(memberDown, record, running).machines.cp3?.facts?.portHolders).toBeUndefined();
+});
+
+it.each([
+  [undefined, []],
+  ['CrashLoopBackOff', ['the etcd member of cp3 is down']],
+])('a member whose pod is %s right after a boot has the findings %j', (waiting, titles) => {
+  const kube = memberDown.kube ?? expect.fail();
+  const pod = { ...(kube.staticPods['etcd-cp3'] ?? expect.fail()), ready: false, waiting };
+  const kubelet = { active: true, enabled: true, activeSinceMs: healthy.takenAtMs, state: 'active' };
+  const booted = withFacts(memberDown, 'cp3', ({ units }) => ({ units: { ...units, 'kubelet.service': kubelet } }));
+  const seen = { ...booted, kube: { ...kube, staticPods: { ...kube.staticPods, 'etcd-cp3': pod } } };
+  expect(situationsIn(seen).map(({ title }) => title)).toEqual(titles);
 });
 
 describe('a peer URL', () => {

@@ -1,6 +1,6 @@
 // etcd's members, one by one, and their alarms.
 
-import { isPresent } from '../../../core/reading.ts';
+import { ifPresent, isPresent } from '../../../core/reading.ts';
 import { count } from '../../../core/terminal/format.ts';
 import { FORMED_PATH } from '../../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../../spec/types.ts';
@@ -73,7 +73,10 @@ const lostMembers: SituationRule = (spec, observed) =>
     if (evidence !== undefined) return [damagedMember(spec, observed, machine, evidence)];
     if (member.status !== undefined) return [];
     if (diagnosisFor(spec).isMemberStopped(spec, machine, facts)) return [stoppedMember(spec, observed, name)];
-    if (hasJustStarted(observed, name, role === 'etcd' ? 'quorate-network.service' : undefined)) return [];
+    // After a power cut, damaged data shows at the first start.
+    const isExiting = ifPresent(observed.kube)?.staticPods[`etcd-${name}`]?.waiting === 'CrashLoopBackOff';
+    const unit = role === 'etcd' ? 'quorate-network.service' : undefined;
+    if (!isExiting && hasJustStarted(observed, name, unit)) return [];
     return [silentMember(observed, machine)];
   });
 

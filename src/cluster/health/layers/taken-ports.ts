@@ -67,7 +67,7 @@ function freePort({ spec, observed, machine: { name }, facts }: MachineInput, ho
       'shows what runs it; stop it, or give it another port',
     );
   const stop = onMachine(name, ...stopHolder(holder));
-  const does = `stops that ${program}, and keeps its data; if you need it, give it another port instead`;
+  const does = `stops that ${program}, and deletes nothing; if you need it, give it another port instead`;
   // systemd restarts a unit at once. The kubelet waits up to five minutes.
   if (component === 'kubelet' || facts.layout.components[component]?.unit !== undefined) return repairWith(stop, does);
   return repairWith(`${stop} && ${restartComponent(name, component, does).command}`, does);
