@@ -11,7 +11,8 @@ const run = async (...args: readonly string[]) => {
   return { exitCode, text: stdout + stderr };
 };
 
-const members = async () => JSON.parse((await run('etcd', 'members', '-o', 'json')).text).members;
+const members = async () =>
+  JSON.parse((await quorate(['etcd', 'members', '-o', 'json', '-f', CLUSTER_FILE])).stdout).members;
 
 it("the host's own etcd on port 2379 is named as foreign, and the member returns unchanged", async () => {
   const before = await members();
@@ -31,8 +32,9 @@ systemctl start etcd; until ss -Hltn | grep -q :2379; do sleep 0.2; done; system
   const named = 'a foreign etcd (etcd.service) holds port 2379';
   const situation = await untilSituation('node-broken', `${named} on cp3`);
   expect((await run('etcd', 'members')).text).toContain(named);
-  for (const line of ['up', 'etcd member replace cp3', 'machine restart cp1 --component etcd'])
-    expect(await run(...line.split(' '), '--yes')).toEqual({ exitCode: 3, text: expect.stringContaining(named) });
+  const refusals = { up: 3, 'etcd member replace cp3': 3, 'machine restart cp1 --component etcd': 6 };
+  for (const [line, exitCode] of Object.entries(refusals))
+    expect(await run(...line.split(' '), '--yes')).toEqual({ exitCode, text: expect.stringContaining(named) });
   await takeWayOut(situation);
   await expectHealthy();
   expect(await members()).toEqual(before);

@@ -10,6 +10,8 @@ import { isPresent } from '../../core/reading.ts';
 import { hasLevel } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { findHealthyVoter } from '../etcd/healthy-member.ts';
+import { awaitComponent } from '../lifecycle/restart-component.ts';
+import { isRunning } from '../machine/processes.ts';
 import { type RepairPhase, SERIAL_LANE, type Step } from '../plan/step.ts';
 import { copyKeySteps, refuseLostSecrets, withCopiedKeys } from './copy-keys.ts';
 
@@ -50,6 +52,8 @@ function peerUrlSteps(spec: ClusterSpec, observed: Observation): readonly Step[]
     run: async (ctx, tools) => {
       const { via } = await findHealthyVoter(ctx, tools, member.id);
       await updatePeerUrl(ctx, via, member.id, wanted);
+      // The next step needs its vote. A later phase starts a member that does not run.
+      if (await isRunning(ctx, tools.fleet.machine(name), 'etcd')) await awaitComponent(ctx, tools, name, 'etcd');
     },
   }));
 }

@@ -1,4 +1,4 @@
-// Members that etcd's list has at a wrong peer URL. The right one follows from cluster.yaml and the other members. Pure.
+// Members that etcd's list has at a wrong peer URL. cluster.yaml and the other members give the right one. Pure.
 
 import { peerURL } from '../../node/control-plane/etcd.ts';
 import { hasLevel, isOurs, ownerOf } from '../../spec/owners.ts';
