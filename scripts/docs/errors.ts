@@ -15,7 +15,8 @@ const FAMILY_WORDS: Record<keyof typeof FAMILIES, string> = {
   machine: 'a local machine could not be created, started or stopped',
   incomplete:
     'done, except on unreachable machines; run the same command again when they are back. For `quorate assess`: something could not be checked',
-  'would-change': 'for `quorate plan --exit-code`: the plan has steps',
+  'would-change':
+    'for `quorate plan --exit-code`: the plan has steps, or the cluster has manual changes that `up` keeps',
   aborted: 'stopped by Ctrl-C, by `--timeout`, or because you answered no',
 };
 

@@ -158,6 +158,10 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     ssh: life('reboot replace restore upgrade'),
     never: "a CSI driver other than the tests' own; Kyverno, Gatekeeper",
   },
+  'saved plans, own DNS configuration': {
+    ssh: 'clusters/pipeline',
+    never: 'an upgrade with either; NodeLocal DNSCache',
+  },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': {
     local: 'clusters/external',

@@ -35,7 +35,8 @@ export function usageError(error: CommanderError, program: Command, argv: readon
   const [, message = error.message, suggestion = ''] =
     /^(?:error: )?([^\n]*)(?:\n\((.*)\))?/s.exec(error.message) ?? [];
   const called = [program, ...calledCommands(program, argv)];
-  const hint = meantFile(error, called, argv) ?? meantWord(error, called, message, suggestion);
+  const hint =
+    meantFile(error, called, argv) ?? meantPlan(error, called, argv) ?? meantWord(error, called, message, suggestion);
   return new QuorateError('USAGE', message, { cause: error, hint: hint ?? `see ${lineOf(called)} --help` });
 }
 
@@ -56,6 +57,16 @@ function meantFile({ code }: CommanderError, called: readonly Command[], argv: r
   const takesFile = called.at(-1)?.options.some(({ long }) => long === '--file');
   if (code !== 'commander.excessArguments' || file === undefined || !takesFile) return undefined;
   return `did you mean: ${lineOf(called)} -f ${file}`;
+}
+
+/** For Terraform's `plan -out FILE` and `apply FILE`. */
+function meantPlan({ code }: CommanderError, called: readonly Command[], argv: readonly string[]): string | undefined {
+  const takes = (flag: string) => called.at(-1)?.options.some(({ long }) => long === flag);
+  if (takes('--out') && argv.some((word) => /^-out(=|$)/.test(word)))
+    return `did you mean: ${lineOf(called)} --out FILE`;
+  const file = argv.find((word) => /\.json$|.plan$/.test(word) && !word.startsWith('-'));
+  if (code !== 'commander.excessArguments' || file === undefined || !takes('--plan')) return undefined;
+  return `did you mean: ${lineOf(called)} --plan ${file}`;
 }
 
 /** A command of that name in another group (`quorate kill`), else one with a similar name. */

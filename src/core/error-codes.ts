@@ -107,6 +107,16 @@ export const ERRORS = {
     meaning: 'another quorate command is changing this cluster',
     hint: 'wait until it has finished, or stop it',
   },
+  PLAN_CHANGED: {
+    family: 'precondition',
+    meaning: 'the change would go beyond the saved plan, because the cluster or its files have changed',
+    hint: 'make and review a new plan: quorate plan --out plan.json',
+  },
+  PLAN_UNUSABLE: {
+    family: 'config',
+    meaning: 'the saved plan is missing, damaged, or for another cluster or version of quorate',
+    hint: 'make and review a new plan: quorate plan --out plan.json',
+  },
   CONFIRMATION_NEEDED: {
     family: 'precondition',
     meaning: 'quorate cannot ask without a terminal, or a step that cannot be taken back needs --confirm',

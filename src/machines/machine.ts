@@ -53,6 +53,10 @@ export interface MachineProvider {
   prepareHost(ctx: Context, spec: ClusterSpec): Promise<void>;
   /** True if prepareHost has nothing to do. */
   isHostPrepared(ctx: Context, spec: ClusterSpec): Promise<boolean>;
+  /** Changes nothing. Throws NETWORK_CLASH if the cluster is new to this host, and its addresses are in use. */
+  refuseUsedNetwork?(ctx: Context, spec: ClusterSpec): Promise<void>;
+  /** Updates the specification that `--cluster` uses, on a prepared host. */
+  recordSpec?(ctx: Context, spec: ClusterSpec): Promise<void>;
   /** Creates the machine's disk. */
   create(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;
   /** Returns when the machine has booted. Throws MACHINE_FAILED. */

@@ -1,8 +1,7 @@
 // Ordinary bad days: a deleted namespace, a bad edit, an upgrade that would fail, a colleague with an older quorate.
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { execa } from 'execa';
+import { join } from 'node:path';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { Differences } from '../../src/backup/objects/diff.ts';
@@ -10,7 +9,7 @@ import type { ObjectsReport } from '../../src/backup/objects/restore.ts';
 import type { SharedRun } from '../../src/change/records/history.ts';
 import { workDir } from '../../src/core/files/paths.ts';
 import { definition, shop } from '../support/applications/application.ts';
-import { CLUSTER_FILE, LAUNCHER, mustOnMachine, quorate } from '../support/cli.ts';
+import { CLUSTER_FILE, mustOnMachine, quorate } from '../support/cli.ts';
 import { interrupt } from '../support/faults/interrupt.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
@@ -167,17 +166,9 @@ it('names a kind that needs its conversion webhook', async () => {
   ]);
 });
 
-it("runs the pipeline of the team's guide, and shows who changed what", async () => {
-  const [, script = ''] = /```sh\n(#!\/bin\/sh[\s\S]*?)```/.exec(readFileSync('docs/guides/teams.md', 'utf8')) ?? [];
-  const pipeline = async (BRANCH: string) => {
-    const env = { BRANCH, PATH: `${dirname(LAUNCHER)}:${process.env.PATH}` };
-    return (await execa('sh', ['-c', script], { cwd: dirname(file), env, all: true })).all;
-  };
-  const label = () => run('get node w1 -o jsonpath={.metadata.labels.rack}');
+it('shows who changed what', async () => {
   writeFileSync(file, readFileSync(file, 'utf8').replace('role: worker,', 'role: worker, labels: { rack: a },'));
-  expect([await pipeline('feature'), await label()]).toEqual([expect.stringContaining('would change'), '']);
-  await pipeline('main');
-  expect([await pipeline('main'), await label()]).toEqual([expect.stringContaining('matches'), 'a']);
+  await must('up --yes');
   await must('runs list -n 5');
   const { changes } = JSON.parse(await must('runs list -o json')) as { changes: SharedRun[] };
   expect(changes[0]).toMatchObject({ verb: 'up', outcome: 'ok', who: expect.stringContaining('@') });

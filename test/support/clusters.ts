@@ -173,6 +173,7 @@ const CLUSTERS = {
   ],
   operations: ['10.88.3', SSH, { ...withApplications('10.88.3'), monitoring: { enabled: !IS_SLOW_HOST } }],
   power: ['10.88.2', { ...SSH, workers: 1, kubernetesVersion: PREVIOUS_PATCH }, withApplications('10.88.2')],
+  pipeline: ['10.93.71', { ...SSH, ...SMALL }],
   portable: [
     '10.161.0',
     { ...SSH, ...SMALL },

@@ -88,7 +88,7 @@ const RELAX = JSON.stringify([
 it('a flag that was edited into a manifest is kept by import settings, on all control planes', async () => {
   const manifest = '/etc/kubernetes/manifests/kube-apiserver.yaml';
   await mustOnMachine('cp2', `sed -i 's/^\\( *- \\)--allow-privileged=true/&\\n\\1--event-ttl=2h/' ${manifest}`);
-  expect(await onCluster('plan')).toMatch(/changed by hand, and reverted:\s+- - --event-ttl=2h/);
+  expect(await onCluster('plan')).toMatch(/changed by hand, and reverted:\s+- +- --event-ttl=2h/);
   const directory = mkdtempSync(join(tmpdir(), 'import-'));
   const file = join(directory, 'cluster.yaml');
   copyFileSync(CLUSTER_FILE, file);

@@ -1,7 +1,8 @@
 // Copies the operator's alertmanager.yml into a Secret of the cluster.
+
 import { isScalar, parseDocument, visit } from 'yaml';
 import { ALERTMANAGER_KEY, expectedConfig, stampedAlertmanagerSecret } from '../../cluster/addons/addon-input.ts';
-import { stampAddon } from '../../cluster/kube/addons.ts';
+import { objectOfKey, stampAddon } from '../../cluster/kube/addons.ts';
 import { applyObject } from '../../cluster/kube/objects.ts';
 import { type AlertmanagerFile, readAlertmanagerFile } from '../../cluster/named-files/alertmanager-config.ts';
 import type { Observed } from '../../cluster/observed.ts';
@@ -12,6 +13,7 @@ import { monitoringNamespace } from '../../node/addons/monitoring/index.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
+import { objectTarget } from './object-changes.ts';
 
 /** Throws CREDENTIALS_UNREADABLE when the cluster has no configuration and the file cannot be read. */
 export function alertmanagerConfigSteps(spec: ClusterSpec, observed: Observed): Step[] {
@@ -29,6 +31,7 @@ export function alertmanagerConfigSteps(spec: ClusterSpec, observed: Observed): 
       lane: monitoring.step.lane,
       title: path === undefined ? 'configure Alertmanager without receivers' : `configure Alertmanager from ${path}`,
       why: seen === undefined ? 'not present yet' : 'the cluster has another configuration',
+      targets: [objectTarget(observed, objectOfKey(ALERTMANAGER_KEY))],
       run: (ctx, tools) => applyConfig(ctx, tools, spec),
     },
   ];

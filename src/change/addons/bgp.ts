@@ -29,7 +29,7 @@ export function withBgpPassword(spec: ClusterSpec, observed: Observed, steps: re
   const step: Step = {
     id: 'bgp-password',
     lane: metallb.step.lane,
-    title: `store the BGP password from ${path}`,
+    title: `store the BGP password from ${spec.services?.bgp?.passwordFile}`,
     why: state === 'missing' ? 'not present yet' : 'the cluster has another password',
     ...(state === 'differs' && { explain: async () => [{ warning: NEW_PASSWORD }] }),
     run: (ctx, tools) => storePassword(ctx, tools, path),

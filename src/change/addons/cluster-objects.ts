@@ -18,7 +18,7 @@ import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Addon, ObjectName } from '../../node/addons/addon.ts';
-import { addonsOf, monitoring, networking } from '../../node/addons/catalogue.ts';
+import { addonsOf, dns, monitoring, networking } from '../../node/addons/catalogue.ts';
 import { addonObjects, removableObjects, type Stages, stagesOf } from '../../node/addons/index.ts';
 import { metallb } from '../../node/addons/metallb/metallb.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../node/addons/upstream.ts';
@@ -34,6 +34,8 @@ import { alertmanagerConfigSteps } from './alertmanager-config.ts';
 import { awaitBgpTakeover, withBgpPassword } from './bgp.ts';
 import { ciliumRolloutSteps } from './cilium/rollout.ts';
 import type { DnsWait } from './dns-first.ts';
+import { withDnsTrial } from './dns-trial.ts';
+import { explainObjects, objectTarget } from './object-changes.ts';
 
 /** Parallel requests. More would only queue in a new API server. */
 const CONCURRENCY = 6;
@@ -48,9 +50,13 @@ export function objectSteps(
   observed: Observed,
   wait?: DnsWait,
 ): { first: Step[]; afterCertificates: Step[] } {
+  const surrounded = (addon: Addon, steps: readonly Step[]) => {
+    if (addon === metallb) return withBgpPassword(spec, observed, steps);
+    return addon.step.id === dns.step.id ? withDnsTrial(spec, observed, steps) : steps;
+  };
   const first = stepsAfter(undefined, spec, observed, wait).flatMap(({ addon, steps }) => [
     ...(addon === monitoring ? alertmanagerConfigSteps(spec, observed) : []),
-    ...(addon === metallb ? withBgpPassword(spec, observed, steps) : steps),
+    ...surrounded(addon, steps),
     ...(addon === networking ? ciliumRolloutSteps(spec, observed, addon.step.lane) : []),
   ]);
   const later = stepsAfter('certificates', spec, observed, wait).flatMap(({ steps }) => steps);
@@ -130,6 +136,7 @@ function applySteps(
   ];
   const withDetails: Step['explain'] = async (ctx, tools) => [
     ...details,
+    ...explainObjects(ctx, observed, objects),
     ...(await tokenUsers(ctx, tools)).map((one) => `restart the pods of ${describeWorkload(one)}`),
     ...((await losses?.(ctx, tools)) ?? []),
   ];
@@ -138,8 +145,9 @@ function applySteps(
       id,
       lane,
       title: `apply ${count(objects.length, 'object')} (${kindsOf(objects)})`,
-      why: observed.kube === undefined ? 'the cluster is new' : 'missing or differ from what this release ships',
-      explain: details.length > 0 ? withDetails : losses,
+      why: observed.kube === undefined ? 'the cluster is new' : whyApplied(objects.map(isApplied)),
+      targets: objects.map((object) => objectTarget(observed, object, object)),
+      explain: details.length > 0 || objects.some(isApplied) ? withDetails : undefined,
       run: async (ctx, tools) => {
         const restarted = await tokenUsers(ctx, tools);
         await apply(ctx, tools, stale, deadlineMs);
@@ -147,6 +155,11 @@ function applySteps(
       },
     },
   ];
+}
+
+function whyApplied(exist: readonly boolean[]): string {
+  if (!exist.includes(true)) return 'not present';
+  return `${exist.includes(false) ? 'not present, or ' : ''}changed by cluster.yaml or this version of quorate`;
 }
 
 /** Throws ADDON_CONFLICT if applying an add-on would overwrite an installation of the user's. */
@@ -198,6 +211,7 @@ export function retireObjectSteps(spec: ClusterSpec, observed: Observed): Step[]
       lane: 'cluster',
       title: `delete ${count(gone.size, 'object')} (${[...gone.keys()].map(shortKey).join(', ')})`,
       why: 'no longer needed by cluster.yaml',
+      targets: [...gone.values()].map((object) => objectTarget(observed, object)),
       explain: async (ctx, tools) => [
         ...(await explainRemoval(ctx, tools, removed)),
         ...explainParams([...gone.values()], 'remove'),

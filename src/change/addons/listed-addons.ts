@@ -53,6 +53,7 @@ function workOf(spec: ClusterSpec, observed: Observed): Work {
 export const prepareAddons: Phase = {
   id: 'prepare-addons',
   title: 'Prepare the add-ons',
+  isImplied: 'follow-up',
   appliesTo: listsAddons,
   needs: 'api',
   plan: (spec, observed) => {
@@ -215,6 +216,7 @@ function applyStep(decision: Decision, isNewCluster: boolean): Step {
     lane,
     title: `${verbOf(decision)} add-on ${entry.name} in namespace ${namespace} (${describeSource(entry)})`,
     why,
+    targets: [{ name: `add-on ${entry.name}`, from: JSON.stringify([record?.applied, decision.history[0]?.revision]) }],
     explain: explaining((tools) => explain(tools, decision, isNewCluster), warning),
     run: async (ctx, toolbox) => {
       const tools = toolsOf(ctx, toolbox);

@@ -1,4 +1,5 @@
 // `up --restore-objects`: undoes manual edits of shipped objects first, because the other phases may need them.
+
 import { describeField, type ObjectEdit, type ObjectEdits, objectName } from '../../cluster/addons/edits/edit.ts';
 import { findEdits } from '../../cluster/addons/edits/find.ts';
 import { readersOf, restartWorkloads } from '../../cluster/addons/edits/readers.ts';
@@ -14,12 +15,15 @@ import { describeWorkload, type Workload } from '../../cluster/pods/stale-pods.t
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
+import { hasOwnDnsConfig } from '../../node/addons/corefile.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { OpenCluster } from '../open/open-cluster.ts';
 import type { Phase, Step } from '../plan/step.ts';
 import { explainLosses } from './addon-losses.ts';
 import { awaitRollouts } from './cilium/rollout.ts';
+import { tryCoreDns } from './dns-trial.ts';
+import { objectTarget } from './object-changes.ts';
 
 export interface RestoreRequest {
   /** As `configmap/coredns`. Empty: all edited objects, except those that users are meant to edit. */
@@ -60,7 +64,7 @@ export async function withRestore(
     const object = await shipped.find(({ key }) => key === edit.key)?.complete();
     if (typeof object !== 'object') throw uncompared(edit.key, object ?? 'it is not shipped');
     objects.push(object);
-    steps.push(restoreStep(edit, object, request));
+    steps.push({ ...restoreStep(edit, object, request), targets: [objectTarget(observed, object, object)] });
   }
   const restarted = await workloadsToRestart(kube, observed, shipped, edits);
   const rolled = unique([...restarted, ...objects.flatMap(asWorkload)]);
@@ -109,7 +113,12 @@ function restoreStep(edit: ObjectEdit, object: KubeObject, { removesAdded }: Res
     why: method === 'recreate' ? 'an immutable field was changed by hand' : 'changed by hand',
     details: [...edit.changed, ...added].map(describeField),
     explain: explainLosses([object], 'changed'),
-    run: async (ctx, tools) => restoreObject(await tools.kube(ctx), object, method),
+    run: async (ctx, tools) => {
+      // A replaced ConfigMap has lost its digest, so nothing says that this Corefile has ever run.
+      if (edit.addon === 'dns' && object.kind === 'ConfigMap' && hasOwnDnsConfig(tools.fleet.spec))
+        await tryCoreDns(ctx, tools);
+      await restoreObject(await tools.kube(ctx), object, method);
+    },
   };
 }
 
@@ -154,6 +163,7 @@ function rolloutStep(workload: Workload): Step {
     lane: LANE,
     title: `wait for the rollout of ${name}`,
     why: 'the restore may replace its pods',
+    isImplied: 'follow-up',
     run: async (ctx, tools) => {
       if ((await readNodes(await tools.kube(ctx))).every(({ ready }) => ready))
         return awaitRollouts(ctx, tools, [workload], 'find the cause: quorate diagnose');

@@ -16,6 +16,7 @@ const step: Step<RebalanceReport> = {
 export const rebalanceWorkloads: Phase<RebalanceReport> = {
   id: 'rebalance-workloads',
   title: 'Spread workloads again',
+  isImplied: 'follow-up',
   needs: 'api',
   needsRunningCluster: true,
   plan: (_spec, { kube }) => (kube?.hasSpreadRecord ? [step] : []),

@@ -22,6 +22,7 @@ const TRY_TIMEOUT_MS = 180_000;
 export const checkBackups: RepairPhase = {
   id: 'check-backups',
   title: 'Check the backups',
+  isImplied: 'follow-up',
   plan: (spec, observed) => {
     const planes = planesOf(spec, observed);
     const tries = bucketSteps(spec, observed, planes);

@@ -26,6 +26,7 @@ export function plainSnapshotSteps(spec: ClusterSpec, observed: Observation): St
         machine: name,
         title: `delete ${count(paths.length, 'unencrypted etcd snapshot')}`,
         why: 'an encrypted backup is newer',
+        isImplied: 'follow-up',
         details: paths,
         run: async (ctx, { fleet }) => {
           if (await hasBackupAfter(ctx, fleet, writtenMs)) {

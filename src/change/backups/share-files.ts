@@ -18,6 +18,7 @@ const TIMEOUT_MS = 120_000;
 export const shareMachineFiles: Phase = {
   id: 'share-files',
   title: "Save the machines' files for backups",
+  isImplied: 'follow-up',
   plan: (spec, observed) => {
     const digestOf = (name: string, path: string) => observed.machines[name]?.facts?.files[path]?.sha256;
     const recipients = controlPlanes(spec).flatMap(({ name }) => digestOf(name, RECIPIENTS_PATH) ?? [])[0];

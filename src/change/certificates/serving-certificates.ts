@@ -33,6 +33,7 @@ export function servingCertificateSteps(spec: ClusterSpec, observed: Observation
       lane: SERVING_LANE,
       title: `approve the kubelets' serving certificates (${waiting.map(({ name }) => name).join(', ')})`,
       why: 'Kubernetes does not approve these requests automatically',
+      isImplied: 'follow-up',
       run: (ctx, tools) => approveAll(ctx, tools, judge, waiting),
     },
   ];

@@ -45,6 +45,8 @@ export interface ApplyOptions {
   readonly earlier?: Observation;
   /** Throws to end the run before the first phase of `rest`. */
   readonly beforeRest?: () => Promise<void>;
+  /** Throws to end the run before these steps. */
+  readonly beforeSteps?: (phase: Phase, steps: readonly Step[], observed: Observation) => Promise<void> | undefined;
 }
 
 export const stepKey = (phase: { readonly id: string }, step: { readonly id: string }): string =>
@@ -56,7 +58,7 @@ export async function applyPhases(
   tools: Toolbox,
   initial: Observation,
   first: readonly Phase[],
-  { rest = [], unconfirmed = [], earlier = initial, beforeRest }: ApplyOptions = {},
+  { rest = [], unconfirmed = [], earlier = initial, beforeRest, beforeSteps }: ApplyOptions = {},
 ): Promise<ApplyResult> {
   const { spec } = tools.fleet;
   const isNew = clusterView(spec, initial).life === 'new';
@@ -96,7 +98,9 @@ export async function applyPhases(
     guarded = observer.observed;
     for (const { name, error } of Object.values(observer.observed.machines)) if (error) missed.set(name, error.message);
     const steps = plan(phase).map((step) => withSync(step, observer.observed));
+    await phase.record?.(ctx, tools.fleet);
     if (steps.length === 0) continue;
+    await beforeSteps?.(phase, steps, observer.observed);
     const start = Date.now();
     results.push(...(await runPhase(ctx, tools, phase, steps)));
     done.push({ id: phase.id, title: phase.title, steps: steps.length, durationMs: Date.now() - start });

@@ -25,7 +25,7 @@ import { type OpenCluster, observeWithRetries, openCluster } from '../open/open-
 import type { DriverOptions } from '../open/open-fleet.ts';
 import { type AffectedVolume, hasMoved, volumesIn } from '../plan/affected-volumes.ts';
 import { Evidence } from '../plan/irreversible.ts';
-import { type ChangeMode, rulesOf } from '../plan/modes.ts';
+import { rulesOf } from '../plan/modes.ts';
 import { type Phase, withObserved } from '../plan/step.ts';
 import { parseHistory, readHistory, refuseOlderQuorate, withHistory } from '../records/history.ts';
 import { recorded } from '../records/journal.ts';
@@ -42,15 +42,17 @@ import { laterObstacles } from './guards/later-obstacles.ts';
 import { refuseVersionJumps } from './guards/versions.ts';
 import { type NotRun, type Pass, stepsNotRun } from './not-run.ts';
 import {
+  describePlan,
   explainPlan,
   makePlan,
   type PlannedPhase,
+  type PlanOutline,
   type PlanReport,
-  planReport,
   skippedMachines,
   unplanned,
 } from './plan.ts';
 import { scopeOf } from './run-scope.ts';
+import type { Hold } from './saved/hold.ts';
 import { settle } from './settle.ts';
 import { createToolbox, type ToolboxOptions } from './toolbox.ts';
 
@@ -59,6 +61,8 @@ export interface ChangeOptions extends ToolboxOptions, DriverOptions {
   readonly confirm?: ConfirmPlan;
   /** Decides further conditions for the report, once the cluster is healthy. */
   readonly lastCheck?: (ctx: Context, fleet: Fleet, observed: Observation) => Promise<readonly CheckedCondition[]>;
+  /** The saved plan that the change must not go beyond. */
+  readonly hold?: Hold;
 }
 
 export interface ChangeSettings extends ChangeOptions {
@@ -89,16 +93,9 @@ export interface Change {
   alone<T>(cluster: OpenCluster, act: (ctx: Context) => Promise<T>): Promise<T>;
 }
 
-export interface ChangePlan<T = unknown> {
-  readonly phases: readonly Phase<T>[];
-  /** Phases that follow, usually PHASES. */
-  readonly rest?: readonly Phase[];
+export interface ChangePlan<T = unknown> extends PlanOutline<T> {
   /** The cluster as it will be after `phases`; the plan of `rest` is made from it. */
   readonly expected?: (observed: Observation) => Observation;
-  /** Default: `normal`. */
-  readonly mode?: ChangeMode;
-  /** What the caller plans afterwards. */
-  readonly incomplete?: string;
 }
 
 export interface AppliedChange<T> {
@@ -233,7 +230,9 @@ async function applyOnce(
   const planned = await planOrRefuse(ctx, cluster, plan, settings);
   await refuseEarly(ctx, cluster, plan, planned);
   await runPrechecks(ctx, cluster, plan, planned, settings);
-  const agreed = await describePlan(ctx, cluster, plan, planned);
+  const explained = await explainPlan(ctx, fleet, planned);
+  await settings.hold?.checkPlan(ctx, cluster, explained);
+  const agreed = describePlan(cluster, plan, explained);
   if (agreed.changes > 0) {
     await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
     await requireBundledPackages(ctx, settings.bundle, fleet.spec, observed);
@@ -243,21 +242,6 @@ async function applyOnce(
   // Nothing is left of an interrupted run but its lock.
   if (interruptedRunOf(observed)) await withOperatorLock(ctx, fleet, observed, settings.description, async () => {});
   return { agreed, steps: 0, phases: [], results: [], ran: new Set(), missed: new Map(), isUnfinished: false };
-}
-
-export async function describePlan(
-  ctx: Context,
-  { fleet, observed }: OpenCluster,
-  plan: ChangePlan,
-  planned: readonly PlannedPhase[],
-): Promise<PlanReport> {
-  const report = planReport(fleet.spec, observed, await explainPlan(ctx, fleet, planned));
-  const [gap] = unplanned(fleet.spec, observed, [...plan.phases, ...(plan.rest ?? [])]);
-  if (gap === undefined) return plan.incomplete === undefined ? report : { ...report, incomplete: plan.incomplete };
-  return {
-    ...report,
-    incomplete: rulesOf(plan).readsApi ? gap.why : 'the other steps depend on what the API then shows',
-  };
 }
 
 export function planOf(
@@ -365,13 +349,15 @@ function run(
     const unconfirmed = readsApi ? unplanned(fleet.spec, seen, rest).map(({ phase }) => phase) : [];
     const planned = planOf(fleet.spec, observed, plan).filter(({ phase }) => !unconfirmed.includes(phase));
     let confirmed = agreed;
-    const { evidence } = settings;
+    const { evidence, hold } = settings;
+    await hold?.checkPlan(alone, { fleet, observed }, await explainPlan(alone, fleet, planned));
     const tools = createToolbox(fleet, settings, plan.mode, evidence);
     const steps = planned.flatMap((one) => one.steps);
     const effects = (await Promise.all(steps.map((step) => step.irreversible?.(alone, tools, false) ?? []))).flat();
     if (hasMore(planned, agreed) || !evidence.covers(effects)) {
       ctx.emit('note', { text: 'the cluster has changed since the plan was made' });
-      confirmed = { ...(await describePlan(ctx, { fleet, observed }, plan, planned)), incomplete: agreed.incomplete };
+      const explained = await explainPlan(ctx, fleet, planned);
+      confirmed = { ...describePlan({ fleet, observed }, plan, explained), incomplete: agreed.incomplete };
       await agreeTo(confirmed, settings);
     }
     await evidence.obtain(alone, effects);
@@ -380,7 +366,13 @@ function run(
     const refuseOlder = async () => refuseOlderQuorate(await readHistory(await tools.kube(alone)));
     const beforeRest = plan.mode === 'recovery' && convergesAll(rest) ? refuseOlder : undefined;
     const applied = await reportingCordons(tools.run, () =>
-      applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier, beforeRest }),
+      applyPhases(alone, tools, observed, phases, {
+        rest,
+        unconfirmed,
+        earlier,
+        beforeRest,
+        beforeSteps: (phase, steps, now) => hold?.checkPhase(alone, { fleet, observed: now }, { phase, steps }),
+      }),
     );
     await courierOf(fleet).clear(alone);
     return { ...applied, agreed: confirmed };

@@ -11,9 +11,11 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { DefaultChange } from '../../spec/omitted-fields.ts';
 import { type HeldWorkers, heldWorkersOf } from '../../spec/settings/held-workers.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
+import type { OpenCluster } from '../open/open-cluster.ts';
 import { specInCluster } from '../open/upgrade-stage.ts';
 import type { AffectedVolume } from '../plan/affected-volumes.ts';
 import { type Irreversible, withoutAction } from '../plan/irreversible.ts';
+import { type ChangeMode, rulesOf } from '../plan/modes.ts';
 import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../plan/step.ts';
 import type { Disruption } from '../plan/toolbox.ts';
 import { incompletePlan } from '../plan/warnings.ts';
@@ -185,6 +187,31 @@ export function planReport(spec: ClusterSpec, observed: Observation, planned: re
     changes: phases.reduce((sum, { steps }) => sum + steps.length, 0),
     phases,
     skipped: skippedMachines(spec, observed),
+  };
+}
+
+export interface PlanOutline<T = unknown> {
+  readonly phases: readonly Phase<T>[];
+  /** Phases that follow, usually PHASES. */
+  readonly rest?: readonly Phase[];
+  /** Default: `normal`. */
+  readonly mode?: ChangeMode;
+  /** What the caller plans afterwards. */
+  readonly incomplete?: string;
+}
+
+/** `explained`: from explainPlan. */
+export function describePlan(
+  { fleet, observed }: OpenCluster,
+  plan: PlanOutline,
+  explained: readonly PlannedPhase[],
+): PlanReport {
+  const report = planReport(fleet.spec, observed, explained);
+  const [gap] = unplanned(fleet.spec, observed, [...plan.phases, ...(plan.rest ?? [])]);
+  if (gap === undefined) return plan.incomplete === undefined ? report : { ...report, incomplete: plan.incomplete };
+  return {
+    ...report,
+    incomplete: rulesOf(plan).readsApi ? gap.why : 'the other steps depend on what the API then shows',
   };
 }
 

@@ -1,4 +1,5 @@
 // Which lines a change adds and removes, without secrets.
+
 import { isUtf8 } from 'node:buffer';
 import { diffArrays } from 'diff';
 import type { Context } from '../../core/context.ts';
@@ -7,6 +8,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { POD_DIGEST_ANNOTATION } from '../../node/control-plane/static-pod.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
+import { CLUSTER_FILE_PATH } from '../../node/paths.ts';
 import type { StepDetail } from '../plan/step.ts';
 import { isChangedByHand, writtenCopyPath } from './written.ts';
 
@@ -23,6 +25,8 @@ export async function explainFiles(
 ): Promise<readonly StepDetail[]> {
   const details: StepDetail[] = [];
   for (const { path, content } of files) {
+    // The reader has just written these lines, and other steps show their effects.
+    if (path === CLUSTER_FILE_PATH && !isChangedByHand(facts, path)) continue;
     const compared = facts.files[path]?.isReformatted ? writtenCopyPath(path) : path;
     const current = facts.files[path] && textOf(await machine.readFile(ctx, compared));
     if (current === undefined) continue;
@@ -31,11 +35,11 @@ export async function explainFiles(
       ? textOf(await machine.readFile(ctx, writtenCopyPath(path)))
       : writtenWith(current, wanted);
     const { lost, changed } = sortLines(changedLines(current, wanted), changedLines(current, written));
-    const visible = shown(ctx, wanted?.startsWith('#!') ? settingsIn(changed) : changed);
+    const visible = shownLines(ctx, wanted?.startsWith('#!') ? settingsIn(changed) : changed);
     const block = (lines: readonly string[]) => [path, ...lines].join('\n  ');
     if (lost.length > 0) {
       const more = visible.length === 0 ? [] : [BY_QUORATE, ...visible];
-      details.push({ text: block([BY_HAND, ...shown(ctx, lost), ...more]), reverts: path });
+      details.push({ text: block([BY_HAND, ...shownLines(ctx, lost), ...more]), reverts: path });
     } else if (changed.length > 0) details.push(block(visible));
     else if (isChangedByHand(facts, path)) details.push(block(['changed by hand; the settings are kept']));
   }
@@ -73,7 +77,7 @@ function writtenWith(current: string, wanted: string | undefined): string | unde
 
 const DIGEST = new RegExp(`${POD_DIGEST_ANNOTATION}: (\\S+)`);
 
-function shown(ctx: Context, lines: readonly string[]): readonly string[] {
+export function shownLines(ctx: Context, lines: readonly string[]): readonly string[] {
   const more = lines.length - SHOWN;
   const safe = lines.slice(0, SHOWN).map((line) => ctx.redactor.redact(hideSecrets(line)));
   return more > 0 ? [...safe, `… ${more} more ${more === 1 ? 'line' : 'lines'}`] : safe;
@@ -90,7 +94,7 @@ export function changedLines(before: string | undefined, after: string | undefin
   if (before === undefined || after === undefined) return [];
   const parts = diffArrays(before.split('\n'), after.split('\n'), { maxEditLength: MOST_CHANGES }) ?? [];
   const lines = parts.flatMap(({ added, removed, value }) =>
-    added || removed ? value.map((line) => `${added ? '+' : '-'} ${line.trim()}`) : [],
+    added || removed ? value.map((line) => `${added ? '+' : '-'} ${line.trimEnd()}`) : [],
   );
   // Hide the manifest's digest line, which changes with every edit.
   return lines.filter((line) => line.length > 2 && !line.includes(POD_DIGEST_ANNOTATION));

@@ -10,12 +10,12 @@ import type { RenderedFile } from '../../node/file.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import type { Step } from '../plan/step.ts';
+import type { Step, Target } from '../plan/step.ts';
 import { validateCandidates } from './candidates.ts';
 import changeUnits from './change-units.sh';
 import { explainFiles } from './changed-lines.ts';
 import retireUnits from './retire-units.sh';
-import { writeManagedFiles, writtenCopyPath } from './written.ts';
+import { isChangedByHand, writeManagedFiles, writtenCopyPath } from './written.ts';
 
 /** Files of one machine, and the units that must run with them. */
 export interface ManagedFiles {
@@ -54,11 +54,24 @@ export function managedFilesStep(
       machine: machine.name,
       title: work.title,
       why: work.why,
+      targets: targetsOf(facts, work),
       ...(work.changed.some(({ path }) => facts.files[path] !== undefined)
         ? { explain: (ctx, { fleet }) => explainFiles(ctx, fleet.machine(machine.name), facts, work.changed) }
         : {}),
       run: (ctx, { fleet }) => applyFileGroupDiff(ctx, fleet.machine(machine.name), work),
     },
+  ];
+}
+
+export function targetsOf(facts: MachineFacts, { changed, idle, restarts, reloads, retired }: Changes): Target[] {
+  const ofFile = (name: string, to?: string): Target => {
+    const from = facts.files[name]?.sha256;
+    return { name, from, to, byHand: isChangedByHand(facts, name) ? from : undefined };
+  };
+  return [
+    ...changed.map((file) => ofFile(file.path, sha256Of(file))),
+    ...(retired?.paths ?? []).map((path) => ofFile(path)),
+    ...[...idle, ...restarts, ...reloads].map((name) => ({ name, from: undefined })),
   ];
 }
 

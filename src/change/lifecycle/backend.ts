@@ -33,7 +33,7 @@ export interface Backend {
 }
 
 /** One change of a running machine, which succeeds or is rolled back as a whole. */
-export interface Change extends Pick<Step, 'title' | 'why' | 'details' | 'disruption'> {
+export interface Change extends Pick<Step, 'title' | 'why' | 'details' | 'targets' | 'disruption'> {
   /** The step's id, after the machine's name. */
   readonly id: string;
   /** Steps that follow it at once. */

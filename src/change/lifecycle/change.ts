@@ -19,7 +19,7 @@ export function changeStep(
   lane: string,
 ): Step {
   const { name } = machine;
-  const { title, why, details, disruption } = change;
+  const { title, why, details, targets, disruption } = change;
   const drainOf = async (ctx: Context, { fleet }: Pick<Toolbox, 'fleet'>) => {
     const drain = await change.drain(ctx, fleet);
     return drain?.isNeeded || canDrain(observed, machine) ? drain : undefined;
@@ -31,6 +31,7 @@ export function changeStep(
     title,
     why,
     details,
+    targets,
     disruption,
     ...(isNode(machine) ? { replacesPods: true as const } : {}),
     explain: async (ctx, tools) => {

@@ -40,6 +40,10 @@ function nodeSteps(machine: MachineSpec, observed: Observed): Step[] {
       ...(node === undefined
         ? {}
         : {
+            targets: [...(wrong?.missing ?? []), ...(wrong?.unwanted ?? [])].map((mark) => ({
+              name: `${mark.includes(':') ? 'taint' : 'label'} ${mark}`,
+              from: node.labels[mark] ?? node.taints.find(({ key, effect }) => `${key}:${effect}` === mark)?.value,
+            })),
             explain: async (ctx, tools) =>
               taintEvictionLines(await podsToEvict(await tools.kube(ctx), machine, node.taints)),
           }),
@@ -101,6 +105,7 @@ function tokenSteps(machine: MachineSpec, observed: Observed): Step[] {
       machine: machine.name,
       title: 'remove the used bootstrap kubeconfig',
       why: 'the kubelet has a certificate of its own',
+      isImplied: 'follow-up',
       run: async (ctx, { fleet }) => {
         const argv = ['sh', '-c', removeBootstrapConfigScript, 'sh', KUBELET_CONF_PATH, BOOTSTRAP_KUBELET_CONF_PATH];
         await fleet.machine(machine.name).exec(ctx, argv);

@@ -56,6 +56,7 @@ export function balancerWaitSteps(spec: ClusterSpec, observed: Observation, star
       lane: SERIAL_LANE,
       title: `wait for the load balancer to notice ${names.join(', ')}`,
       why: 'an external load balancer needs several health checks',
+      isImplied: 'follow-up',
       run: (ctx, { fleet }) => awaitBalancer(ctx, fleet, names),
     },
   ];

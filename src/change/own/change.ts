@@ -32,7 +32,13 @@ import { applyChange, stoppedComponents } from './apply-change.ts';
 import { explainFailure } from './explain-failure.ts';
 import { hasJoined } from './join-worker.ts';
 import { findKubeletReset, type KubeletReset, removeKubeletState, STATE_FILES } from './kubelet-state.ts';
-import { type MachineChange, machineChange, requiresDrain, stopsControlPlane } from './machine-change.ts';
+import {
+  type MachineChange,
+  machineChange,
+  machineTargets,
+  requiresDrain,
+  stopsControlPlane,
+} from './machine-change.ts';
 import { explainRefusals } from './refused-pods.ts';
 import { discardRollbackState, restoreRollbackState, saveRollbackState } from './rollback-state.ts';
 import { validateApiServerConfig } from './try-api-server.ts';
@@ -70,6 +76,7 @@ export function ownChange(input: FileGroupInput, change: MachineChange): Change 
     title: titleOf(input, change),
     why: whyOf(input, change),
     details: change.details,
+    targets: machineTargets(input, change),
     disruption: isGated && stopsControlPlane(change) ? { machine: name, kind: 'restart' } : undefined,
     // Right after the change, so that Prometheus misses metrics only for seconds.
     after: serves ? metricsSocketSteps(input, SERIAL_LANE) : [],

@@ -1,5 +1,6 @@
 // What differs on a running machine, as one change. The components change together: a kubelet of one version is not
 // tested with the configuration of another. Pure.
+
 import type { BinaryArtifact } from '../../artifacts/types.ts';
 import { ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { type Component, runsThere } from '../../node/component.ts';
@@ -8,11 +9,12 @@ import { etcdService } from '../../node/control-plane/etcd-service.ts';
 import { staticPods } from '../../node/control-plane/static-pods.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import { kubelet } from '../../node/kubelet/kubelet.ts';
-import { LAST_GOOD_MARK, MANIFESTS_DIR } from '../../node/paths.ts';
+import { CLUSTER_FILE_PATH, LAST_GOOD_MARK, MANIFESTS_DIR } from '../../node/paths.ts';
 import { type HostFileChange, hostFileChanges, isRolled } from '../files/host/file-changes.ts';
-import { describeChange } from '../files/host/files.ts';
-import { diffFileGroup, type FileGroupDiff, type ManagedFiles } from '../files/managed-files.ts';
+import { describeChange, hostFileTarget } from '../files/host/files.ts';
+import { diffFileGroup, type FileGroupDiff, type ManagedFiles, targetsOf } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
+import type { Target } from '../plan/step.ts';
 import { missingBinaries } from '../software/software.ts';
 import { pendingControllers } from './controllers.ts';
 
@@ -52,7 +54,7 @@ export function machineChange(input: FileGroupInput): MachineChange | undefined 
       return work === undefined ? [] : [{ component, work }];
     },
   );
-  const planned = parts.map(({ work }) => work).filter(({ title }) => title !== '');
+  const planned = parts.map(({ work }) => work).filter((work) => work.title !== '' && !isOnlyCopy(work));
   if (binaries.length + planned.length === 0) return isResumed ? { ...ONLY_RESUMED, parts } : undefined;
   // An interrupted first `up` has left these manifests to a step that disrupts nothing.
   const pending = pendingControllers(input);
@@ -68,6 +70,21 @@ export function machineChange(input: FileGroupInput): MachineChange | undefined 
     ...(only !== undefined && binaries.length + others.length === 0 ? { onlyPart: only.title } : {}),
     details: [...binaryLines(facts, binaries), ...planned.map(({ title, why }) => `${title}: ${why}`)],
   };
+}
+
+/** The copy of cluster.yaml changes with the machine, but is no reason to change it. */
+function isOnlyCopy({ changed, idle, restarts, reloads, retired }: FileGroupDiff): boolean {
+  const isQuiet = idle.length + restarts.length + reloads.length === 0 && retired === undefined;
+  return isQuiet && changed.every(({ path }) => path === CLUSTER_FILE_PATH);
+}
+
+export function machineTargets({ facts }: FileGroupInput, change: MachineChange): readonly Target[] {
+  const { binaries, parts, dropIns = [] } = change;
+  return [
+    ...binaries.map(({ installPath: name, version }) => ({ name, from: facts.binaries[name]?.version, to: version })),
+    ...parts.flatMap(({ work }) => targetsOf(facts, work)),
+    ...dropIns.map((one) => hostFileTarget(facts, one)),
+  ];
 }
 
 function withDropIns(group: ManagedFiles, dropIns: readonly HostFileChange[]): ManagedFiles {

@@ -1,6 +1,7 @@
 import { refuseWrongClock } from '../../cluster/machines/clocks.ts';
 import { hasReadApi, type Observation, type Observed, whyUnread } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { AffectedVolume } from './affected-volumes.ts';
 import type { Declared } from './irreversible.ts';
@@ -20,6 +21,23 @@ export type StepDetail =
   /** A Service that the step's drain interrupts. Without `text`, it has no line of its own. */
   | { readonly text?: string; readonly interrupts: string };
 
+/** Something that a step overwrites or deletes. A saved plan keeps only digests of the values. */
+export interface Target {
+  /** Unique on the step's machine. */
+  readonly name: string;
+  /** Identifies its present state. Undefined: it does not exist. */
+  readonly from: string | undefined;
+  readonly to?: string;
+  /** Identifies the manual changes that it has. */
+  readonly byHand?: string;
+}
+
+/**
+ * Why a saved plan need not list a step. on-this-host: it only prepares the operator's host. follow-up: it waits for
+ * other steps, checks them or cleans up after them.
+ */
+export type Implied = 'on-this-host' | 'follow-up';
+
 /** One unit of work. It must be idempotent, because a run can be killed halfway. */
 export interface Step<T = unknown> {
   /** Unique within its phase: `cp1/kubelet`. */
@@ -32,6 +50,9 @@ export interface Step<T = unknown> {
   readonly why: string;
   /** The step's sub-actions, if it has several that are rolled back together. */
   readonly details?: readonly string[];
+  /** What a saved plan compares. Without them it compares the title, which must then not change by itself. */
+  readonly targets?: readonly Target[];
+  readonly isImplied?: Implied;
   readonly disruption?: Disruption;
   /** The step deletes pods, so the API must admit their replacements. */
   readonly replacesPods?: true;
@@ -76,6 +97,10 @@ interface PhaseOf<T, O> {
   readonly appliesTo?: (spec: ClusterSpec) => boolean;
   /** The list has the phase earlier too, so plans show it only there. */
   readonly isRepeat?: true;
+  /** For all its steps. */
+  readonly isImplied?: Implied;
+  /** Updates the records of the operator's host, also if the phase has no steps. */
+  readonly record?: (ctx: Context, fleet: Fleet) => Promise<void>;
   /** The phase is skipped for a new cluster. */
   readonly needsRunningCluster?: true;
   /** The cluster as its steps leave it, for the plan of later phases. A run observes the cluster instead. Pure. */

@@ -66,7 +66,8 @@ export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: Machi
     await loadImages(ctx, tools, remote, forArch(missing, facts.arch), importsAtOnce(spec, facts));
     await label(ctx, remote, 'pinned', [...new Set([...missing, ...unpinned].map(({ reference }) => reference))]);
   };
-  return [{ id: `${machine.name}/images`, lane: machine.name, machine: machine.name, ...words, run }];
+  const targets = [...new Set([...missing, ...unpinned])].map(({ reference: name }) => ({ name, from: undefined }));
+  return [{ id: `${machine.name}/images`, lane: machine.name, machine: machine.name, ...words, targets, run }];
 }
 
 /** Unpins quorate's unused images, such as those of the previous version, so that the kubelet may delete them. */
@@ -87,6 +88,7 @@ export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImag
       machine: machine.name,
       title: `unpin ${count(unused.length, 'image')}`,
       why: 'not in use, so the kubelet may delete them',
+      isImplied: 'follow-up',
       run: (ctx, { fleet }) => label(ctx, fleet.machine(machine.name), '', unused),
     },
   ];

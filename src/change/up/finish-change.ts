@@ -72,6 +72,7 @@ function copySteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec):
       machine: machine.name,
       title: `save a copy of its configuration (${count(files.length, 'file')})`,
       why: 'to detect manual changes',
+      isImplied: 'follow-up',
       run: (ctx, { fleet }) => writeCopies(ctx, fleet.machine(machine.name), files),
     },
   ];

@@ -1,8 +1,11 @@
 import type { Observed } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
+import { dns } from '../../node/addons/catalogue.ts';
+import { filesOf } from '../../node/component.ts';
 import { textFile } from '../../node/file.ts';
 import { hardwareProbe } from '../../node/host/hardware-probe.ts';
-import { FORMED_PATH } from '../../node/paths.ts';
+import { backup } from '../../node/jobs/backup.ts';
+import { CLUSTER_FILE_PATH, FORMED_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { objectSteps, refuseForeignAddons } from '../addons/cluster-objects.ts';
 import { afterDns, dnsWaitOf } from '../addons/dns-first.ts';
@@ -14,6 +17,7 @@ import { servingCertificateSteps } from '../certificates/serving-certificates.ts
 import { managedFilesStep } from '../files/managed-files.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import { labelAndTaintSteps } from '../lifecycle/settle-node.ts';
+import { takesChanges } from '../own/change.ts';
 import { controllerSteps } from '../own/controllers.ts';
 import { joinWorkerSteps } from '../own/join-worker.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../plan/step.ts';
@@ -37,6 +41,7 @@ export const formCluster: Phase = {
       ...inputs.flatMap(controllerSteps),
       ...spec.machines.flatMap((machine) => closeDirectorySteps(observed, machine)),
       ...objects.first,
+      ...inputs.flatMap(clusterFileSteps),
       ...rootCaSteps(spec, observed),
       ...spec.machines
         .filter(isNode)
@@ -53,6 +58,14 @@ export const formCluster: Phase = {
     ];
   },
 };
+
+/** For the control planes that need no other change. It follows CoreDNS, so that no backup gets a rejected text. */
+function clusterFileSteps(input: FileGroupInput): readonly Step[] {
+  const files = filesOf(backup, input).filter(({ path }) => path === CLUSTER_FILE_PATH);
+  if (files.length === 0 || !takesChanges(input) || needsRollingUpdate(input)) return [];
+  const group = { id: 'cluster-file', what: 'the copy of cluster.yaml for backups', files, units: [] };
+  return managedFilesStep(input.machine, input.facts, group, dns.step.lane);
+}
 
 function probeAndMetricsSteps(input: FileGroupInput): Step[] {
   return [

@@ -10,6 +10,9 @@ import { lacksSoftware } from '../software/software.ts';
 export const prepareHost: Phase = {
   id: 'prepare-host',
   title: 'Prepare this host',
+  isImplied: 'on-this-host',
+  record: async (ctx, { provider, spec }) => provider?.recordSpec?.(ctx, spec),
+  precheck: async (ctx, { fleet }) => fleet.provider?.refuseUsedNetwork?.(ctx, fleet.spec),
   plan: (spec, observed) => [...artifactSteps(spec, observed), ...hostSteps(spec, observed)],
 };
 
@@ -39,7 +42,7 @@ function hostSteps(spec: ClusterSpec, observed: Observation): Step[] {
       id: 'host',
       lane: 'host',
       title: `prepare this host: machine image, network ${spec.machineNetwork?.subnet ?? ''}`.trim(),
-      why: 'missing, or made for another cluster.yaml',
+      why: 'missing, or made for another network or version',
       run: async (ctx, { fleet }) => fleet.provider?.prepareHost(ctx, spec),
     },
   ];

@@ -10,6 +10,7 @@ import { backendOf } from './backends.ts';
 export const returnMachines: Phase = {
   id: 'return-machines',
   title: 'Return machines to service',
+  isImplied: 'follow-up',
   needs: 'best-effort',
   needsRunningCluster: true,
   plan: (spec, observed) => leftoverSteps(spec, observed, backendOf(spec)),
@@ -44,6 +45,7 @@ export const returnNodes: Phase = {
 export const awaitRecovery: Phase = {
   id: 'await-applications',
   title: 'Wait for applications',
+  isImplied: 'follow-up',
   needs: 'api',
   needsRunningCluster: true,
   plan: (_spec, { kube }) =>

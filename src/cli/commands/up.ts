@@ -9,6 +9,7 @@ export const command: CommandDefinition = {
     ['quorate up', 'the demo, or ./cluster.yaml'],
     ['quorate up --single', 'the demo on one machine, with little memory'],
     ['quorate up -f prod.yaml --dry-run', 'only show what would be done'],
+    ['quorate up --plan plan.json', 'only what quorate plan --out plan.json showed'],
     ['quorate up --restore-objects', 'also undo edits made with kubectl'],
     ['quorate up --rebalance --dry-run', 'show which workloads would be spread'],
     ['quorate up --yes -o json', 'in a script'],

@@ -11,6 +11,7 @@ import type { Invocation, Result, Session } from '../command.ts';
 import { confirmOption, wipeForeignOption } from '../options/global-options.ts';
 import { withEndpointClients } from './endpoint-clients.ts';
 import { showPlan } from './plan.ts';
+import { confirmSaved, openHold, outOption } from './saved-plan.ts';
 import { up } from './up.ts';
 
 /** Conditions that no change waits for. Others of that kind, such as a failed backup, are only printed. */
@@ -21,6 +22,10 @@ export const UP_DESCRIPTION =
 
 export const UP_OPTIONS = [
   new Option('--dry-run', 'show the plan and change nothing'),
+  outOption('with --dry-run: '),
+  new Option('--plan <file>', 'apply a saved plan without asking; refuse anything that it does not have').conflicts(
+    'out',
+  ),
   new Option(
     '--restore-objects [objects...]',
     'undo manual edits of the objects that quorate ships: all, or those named as KIND/NAME; it reads no backup and leaves your own objects alone (for those: quorate backup restore)',
@@ -36,6 +41,8 @@ interface UpFlags extends BundleFlags {
   readonly single?: boolean;
   readonly rebalance?: boolean;
   readonly dryRun?: boolean;
+  readonly out?: string;
+  readonly plan?: string;
   readonly wipeForeign?: readonly string[];
   readonly restoreObjects?: true | readonly string[];
   readonly removeAddedFields?: boolean;
@@ -51,15 +58,19 @@ function restoreFromFlags({ restoreObjects, removeAddedFields = false }: UpFlags
 }
 
 export async function runUp(session: Session, { options }: Invocation<UpFlags>): Promise<Result> {
-  const { single = false, dryRun, wipeForeign = [], rebalance } = options;
+  const { single = false, dryRun, wipeForeign = [], rebalance, out, plan } = options;
+  if (out !== undefined && !dryRun)
+    throw new QuorateError('USAGE', '--out needs --dry-run', { hint: 'to apply a saved plan, pass it with --plan' });
   const request = { wipeForeign, rebalance, restore: restoreFromFlags(options) };
   const spec = await session.spec({ showWarnings: true, single });
-  if (dryRun) return showPlan(session, spec, request);
+  const hold = plan === undefined ? undefined : await openHold(session, spec, plan, request);
+  if (dryRun) return showPlan(session, spec, request, { out, hold });
   const report = await up(session.ctx, spec, {
     ...bundleFromFlags(options),
     ...request,
     takesNewDefaults: true,
-    confirm: confirmPlan(session),
+    hold,
+    confirm: hold === undefined ? confirmPlan(session) : confirmSaved(session),
     lastCheck: checkWorkloads,
   });
   const hasBrokenNode = report.conditions.some(({ id, state }) => state === 'failed' && OF_NODES.includes(id));

@@ -13,6 +13,7 @@ import {
 import { refuseDamagedMembers } from '../../change/move/members.ts';
 import { type OpenOptions, openCluster } from '../../change/open/open-cluster.ts';
 import { openFleet } from '../../change/open/open-fleet.ts';
+import { prepareHost } from '../../change/up/prepare-host.ts';
 import { type UpRequest, upPlan } from '../../change/up/up-plan.ts';
 import { warnOfCas } from '../../cluster/certificates/notes.ts';
 import { unreadHostFiles } from '../../cluster/named-files/notes.ts';
@@ -53,6 +54,7 @@ export function up(ctx: Context, spec: ClusterSpec, wanted: UpOptions, verb = 'u
     const plan = await upPlan(ctx, cluster, options);
     const { report: first } = await apply(cluster, plan);
     const report = plan.mode === 'move' ? joined(first, await afterMove(ctx, spec, apply, options)) : first;
+    if (report.changes === 0) await prepareHost.record?.(ctx, cluster.fleet);
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
     const mayBuild = report.changes > 0;

@@ -13,6 +13,7 @@ import { volumeTexts } from './volumes.ts';
 interface Checked {
   readonly checks?: readonly { readonly state: string; readonly evidence: string; readonly fix?: string }[];
   readonly notes?: readonly Note[];
+  readonly drift?: number;
 }
 
 /** Problems of the machines, then phases and steps. */
@@ -36,11 +37,17 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
   return [...above, '', ...phases, '', `${count(report.changes, 'step')}${gate}${refusal}`].join('\n');
 }
 
-function withoutSteps({ skipped, incomplete, notes }: PlanReport & Checked, refusedUntil: string | undefined): string {
+function withoutSteps(
+  { skipped, incomplete, notes, drift }: PlanReport & Checked,
+  refusedUntil: string | undefined,
+): string {
   if (incomplete !== undefined) return 'no step can be planned from what was read; find the cause: quorate diagnose';
   if (refusedUntil !== undefined) return `no steps; quorate up refuses to run ${refusedUntil}`;
   if (notes?.some(({ id }) => id === 'object-edited' || id === 'unit-overridden'))
     return 'nothing to change: quorate up keeps the edits above';
+  if (drift) return 'nothing to change: quorate up leaves the differences above';
+  if (notes?.some(({ id }) => id === 'objects-unchecked'))
+    return 'nothing to change, but some objects were not checked';
   if (notes?.some(({ id }) => id === 'host-file-unread')) return 'nothing to change, but some host files were not read';
   return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }

@@ -13,7 +13,14 @@ import type { MachineDriver, MachineProvider, MachineStatus } from '../machine.t
 import { debianCodename } from '../packages/debian.ts';
 import { allCgroups, cgroupPids } from './cgroups.ts';
 import { keepEtcdData, keepMovedVolumes, makeDisk, removeTree } from './disk.ts';
-import { isHostSetUp, requireHostPrerequisites, setUpHost, tearDownHost } from './host.ts';
+import {
+  isHostSetUp,
+  recordSpec,
+  refuseUsedNetwork,
+  requireHostPrerequisites,
+  setUpHost,
+  tearDownHost,
+} from './host.ts';
 import { readHostFacts } from './host-facts.ts';
 import { layersOf, prepareImages } from './images/images.ts';
 import { releaseImages, retainImage } from './images/kept-images.ts';
@@ -60,6 +67,8 @@ function createProvider(options: LocalOptions): MachineProvider {
       await pruneNodeImages(ctx);
     },
     isHostPrepared: isHostSetUp,
+    refuseUsedNetwork,
+    recordSpec,
     create: async (ctx, spec, machine) => {
       if ((await readMachineRecord(spec.name, machine.name)) !== undefined) return;
       await requireHostPrerequisites();

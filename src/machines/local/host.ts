@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Context } from '../../core/context.ts';
-import { QuorateError } from '../../core/errors.ts';
+import { hasCode, QuorateError } from '../../core/errors.ts';
 import { withLock } from '../../core/files/lock.ts';
 import { runtimeDir } from '../../core/files/paths.ts';
 import { hostInstall } from '../../core/package-hints.ts';
@@ -85,9 +85,31 @@ async function newBridgeName(ctx: Context, spec: ClusterSpec): Promise<string> {
 /** True if this host is set up and the machine images are ready. */
 export async function isHostSetUp(ctx: Context, spec: ClusterSpec): Promise<boolean> {
   const record = await readClusterRecord(spec.name);
-  if (record === undefined || !isSameSpec(record.spec, spec)) return false;
+  if (record === undefined || !isDeepStrictEqual(needsOf(record.spec), needsOf(spec))) return false;
   if (!isRoot() || (await lowSysctls()).length > 0 || !(await areImagesReady(spec))) return false;
   return isNetworkReady(ctx, spec, record.bridge);
+}
+
+/** What setUpHost does depends on these. */
+function needsOf(spec: ClusterSpec): readonly unknown[] {
+  const { cni, podSubnet, podSubnetV6, serviceSubnet } = spec.networking;
+  return [spec.machineNetwork?.subnet, cni, podSubnet, podSubnetV6, serviceSubnet, hostModules(spec)];
+}
+
+/** A host that needs setUpHost keeps its record, which shows that. */
+export async function recordSpec(ctx: Context, spec: ClusterSpec): Promise<void> {
+  const record = await readClusterRecord(spec.name);
+  if (record === undefined || isSameSpec(record.spec, spec)) return;
+  if (isDeepStrictEqual(needsOf(record.spec), needsOf(spec)))
+    await withHostLock(ctx, () => writeClusterRecord({ ...record, spec }));
+}
+
+/** Throws NETWORK_CLASH. Missing programs are left to the checks of this host. */
+export async function refuseUsedNetwork(ctx: Context, spec: ClusterSpec): Promise<void> {
+  if ((await readClusterRecord(spec.name)) !== undefined) return;
+  await newBridgeName(ctx, spec).catch((error: unknown) => {
+    if (hasCode(error, 'NETWORK_CLASH', 'ABORTED')) throw error;
+  });
 }
 
 /** Ignores the path of the file. */

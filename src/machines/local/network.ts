@@ -3,12 +3,14 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { exists, readdirOrEmpty, readTextOrUndefined } from '../../core/files/file.ts';
+import { stateDir } from '../../core/files/paths.ts';
 import { runCommand } from '../../core/processes/command.ts';
 import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/network/cidr.ts';
 import { isDualStack, localAddress6 } from '../../spec/network/dual-stack.ts';
 import { peerNetworks } from '../../spec/network/mesh.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { ensureNat, hasNat, removeNat } from './firewall.ts';
+import { bridgeName } from './layout.ts';
 import { listLocalClusters } from './records.ts';
 
 /** `addr_assign_type` of an interface whose MAC address was set explicitly. */
@@ -41,8 +43,13 @@ export async function refuseNetworkConflict(ctx: Context, spec: ClusterSpec, own
     );
   const clash = findNetworkConflict(subnet, [...clusterUses, ...hostUses]);
   if (clash === undefined) return;
-  throw new QuorateError('NETWORK_CLASH', `subnet ${subnet} is in use: ${clash.owner} has ${clash.subnet}`, {
-    data: { subnet, usedBy: clash.owner, usedSubnet: clash.subnet },
+  const text = `subnet ${subnet} is in use: ${clash.owner} has ${clash.subnet}`;
+  const data = { subnet, usedBy: clash.owner, usedSubnet: clash.subnet };
+  if (clash.owner !== `interface ${bridgeName(spec.name)}`) throw new QuorateError('NETWORK_CLASH', text, { data });
+  const why = `a cluster ${spec.name} exists on this host, and the state directory ${stateDir()} does not have it`;
+  throw new QuorateError('NETWORK_CLASH', `${text}\n${why}`, {
+    hint: 'run quorate as the user who built that cluster, or set QUORATE_STATE_DIR to its state directory',
+    data,
   });
 }
 

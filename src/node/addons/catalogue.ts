@@ -64,7 +64,7 @@ const forwarder: Addon = {
   removable: (spec) => [apiForwarder(spec, [])],
 };
 
-const dns: Addon = {
+export const dns: Addon = {
   id: 'dns',
   about: 'CoreDNS',
   part: 'dns',

@@ -1,9 +1,9 @@
 // CoreDNS, as kubeadm deploys it, but never with both replicas on one machine.
 import { imageReference } from '../../artifacts/catalog.ts';
-import { canonicalZone } from '../../spec/settings/applications.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
+import { corefile, dnsSettings } from './corefile.ts';
 import { clusterRole, clusterRoleBinding, configMap, serviceAccount } from './rbac.ts';
 import {
   addonTolerations,
@@ -49,42 +49,6 @@ export function corednsObjects(spec: ClusterSpec): readonly KubeObject[] {
   ];
 }
 
-function corefile(spec: ClusterSpec): string {
-  const domain = spec.networking.dnsDomain;
-  return `.:53 {
-    errors
-    health {
-       lameduck 5s
-    }
-    ready
-    kubernetes ${domain} in-addr.arpa ip6.arpa {
-       pods insecure
-       fallthrough in-addr.arpa ip6.arpa
-       ttl 30
-    }
-    prometheus :9153
-${forwarding(spec)}
-    cache 30 {
-       disable success ${domain}
-       disable denial ${domain}
-    }
-    loop
-    reload
-    loadbalance
-}
-`;
-}
-
-/** The first matching zone wins, so longer ones come first. In one server block, the cluster's own names stay ahead. */
-function forwarding({ dns }: ClusterSpec): string {
-  const zones = Object.entries(dns?.forward ?? {}).map(([zone, servers]) => [canonicalZone(zone), servers] as const);
-  const depth = (zone: string) => (zone === '.' ? 0 : zone.length);
-  return [...new Map([['.', ['/etc/resolv.conf']], ...zones])]
-    .sort(([a], [b]) => depth(b) - depth(a) || (a < b ? -1 : 1))
-    .map(([zone, servers]) => `    forward ${zone} ${servers.join(' ')} {\n       max_concurrent 1000\n    }`)
-    .join('\n');
-}
-
 function deployment(spec: ClusterSpec): KubeObject {
   return {
     apiVersion: 'apps/v1',
@@ -118,10 +82,40 @@ function daemonSet(spec: ClusterSpec): KubeObject {
   };
 }
 
+const TRIAL_LABEL = 'quorate/dns-trial';
+const TRIAL_ANNOTATION = 'quorate/corefile';
+const TRIAL_SECONDS = 600;
+
+export const DNS_TRIAL = { namespace: NAMESPACE, labelSelector: TRIAL_LABEL } as const;
+
+/** No Service selects it. It has neither requests nor priority, so that it displaces no pod on a full node. */
+export function trialPod(spec: ClusterSpec, nodeName: string): object {
+  const fieldRef = { fieldPath: `metadata.annotations['${TRIAL_ANNOTATION}']` };
+  return {
+    metadata: {
+      generateName: 'coredns-trial-',
+      namespace: NAMESPACE,
+      labels: { [TRIAL_LABEL]: 'true' },
+      annotations: { [TRIAL_ANNOTATION]: corefile(spec) },
+    },
+    spec: {
+      nodeName,
+      containers: [{ ...container(spec, { memory: '0' }), terminationMessagePolicy: 'FallbackToLogsOnError' }],
+      restartPolicy: 'Never',
+      activeDeadlineSeconds: Math.ceil(TRIAL_SECONDS * (spec.timeFactor ?? 1)),
+      terminationGracePeriodSeconds: 1,
+      dnsPolicy: 'Default',
+      serviceAccountName: 'coredns',
+      tolerations: [{ operator: 'Exists' }],
+      volumes: [{ name: 'config-volume', downwardAPI: { items: [{ path: 'Corefile', fieldRef }] } }],
+    },
+  };
+}
+
 function podTemplate(spec: ClusterSpec, labels: object, tolerations: readonly object[], pod: object): object {
   return {
     // CoreDNS would reload the file by itself, but only after up to two minutes.
-    metadata: { labels, ...(spec.dns && restartOn(forwarding(spec))) },
+    metadata: { labels, ...(spec.dns && restartOn(dnsSettings(spec))) },
     spec: {
       ...pod,
       dnsPolicy: 'Default',

@@ -1,12 +1,13 @@
-// Checks of services, gateway, dns and containerd.
+// Checks of services, gateway and containerd.
 
 import { DEFAULTS, LOCAL_PREFIX_LENGTH } from '../defaults.ts';
 import { type AddressRange, parseRange } from '../network/address-range.ts';
 import { cidrOf, formatCidr, formatIPv4, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../network/cidr.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
-import { canonicalZone, RUNC_SHIM } from '../settings/applications.ts';
+import { RUNC_SHIM } from '../settings/applications.ts';
 import { hasIPv6, IPV6_UNSUPPORTED, LABEL_NAME, LABEL_VALUE } from '../syntax.ts';
 import { checkBgp } from './bgp.ts';
+import { checkDns } from './dns.ts';
 import { RESERVED } from './networks.ts';
 import type { SpecView } from './view.ts';
 
@@ -17,7 +18,7 @@ export function* checkApplications(view: SpecView): Iterable<SpecFinding> {
   yield* checkBgp(view);
   yield* checkGateway(view);
   yield* checkTraefik(view);
-  yield* checkForwarding(view);
+  yield* checkDns(view);
   yield* checkRuntimes(view);
 }
 
@@ -141,49 +142,6 @@ function* checkTraefik({ spec }: SpecView): Iterable<SpecFinding> {
     else if (spec.gateway !== true)
       yield warning(path, 'without a gateway, the flag has no effect', 'write: gateway: true');
     else if (risk !== undefined) yield warning(path, risk, 'remove it');
-  }
-}
-
-const ZONE = /^(?:\.|(?=.{1,253}$)[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*)$/;
-/** The limit of CoreDNS's forward plugin. */
-const MAX_SERVERS = 15;
-
-function* checkForwarding(view: SpecView): Iterable<SpecFinding> {
-  const domain = view.spec.networking?.dnsDomain ?? DEFAULTS.dnsDomain;
-  const seen = new Set<string>();
-  for (const [written, servers] of Object.entries(view.spec.dns?.forward ?? {})) {
-    const path = ['spec', 'dns', 'forward', written];
-    const zone = canonicalZone(written);
-    const refuse = (message: string, fix: string) => invalid(path, message, fix, { at: 'key' });
-    if (!ZONE.test(zone)) {
-      yield refuse(
-        `"${written}" is not a DNS zone`,
-        'write a name such as corp.example.com; it includes all names below it',
-      );
-    } else if (`.${zone}`.endsWith(`.${domain}`)) {
-      yield refuse(`zone ${zone} is inside ${domain}, which the cluster DNS answers itself`, 'remove it');
-    } else if (seen.has(zone)) {
-      yield refuse(`zone ${zone} is listed twice`, 'list all its servers in one entry');
-    } else if (servers && (servers.length === 0 || servers.length > MAX_SERVERS)) {
-      yield refuse(`zone ${zone} has ${servers.length} servers`, `list 1 to ${MAX_SERVERS} addresses`);
-    }
-    seen.add(zone);
-    for (const [index, server] of (servers ?? []).entries())
-      if (typeof server === 'string') yield* checkServer(view, [...path, index], server);
-  }
-}
-
-function* checkServer({ spec }: SpecView, path: SpecPath, server: string): Iterable<SpecFinding> {
-  const [, host = '', port = '53'] = /^([0-9.]+)(?::([1-9][0-9]{0,4}))?$/.exec(server) ?? [];
-  const services = parseCidr(spec.networking?.serviceSubnet ?? DEFAULTS.serviceSubnet);
-  if (parseIPv4(host) === undefined || Number(port) > 65535) {
-    yield invalid(
-      path,
-      `"${server}" is not the IPv4 address of a DNS server`,
-      'write, for example: 192.0.2.53 or 192.0.2.53:5353',
-    );
-  } else if (/^(127|0)\./.test(host) || host === (services && nthAddress(services, 10))) {
-    yield invalid(path, `${server} is CoreDNS itself, so queries would loop`, 'write an address that pods can reach');
   }
 }
 

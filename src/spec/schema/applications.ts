@@ -37,13 +37,33 @@ const storage = z.strictObject({
   ),
 });
 
+const IN_COREFILE: Elsewhere = { instead: 'set it in the ConfigMap kube-system/coredns' };
+
 const dns = z.strictObject({
   forward: fieldDocs(
     z.record(z.string(), z.array(text())).default({}),
     'DNS servers by zone, as ADDRESS or ADDRESS:PORT. The zone "." replaces the servers in the nodes\' resolv.conf. A change ' +
       'restarts CoreDNS.',
     { 'corp.example.com': ['192.0.2.53', '192.0.2.54'] },
-    { adopted: { instead: 'set it in the ConfigMap kube-system/coredns' } },
+    { adopted: IN_COREFILE },
+  ),
+  hosts: fieldDocs(
+    z.record(z.string(), z.array(text())).optional(),
+    'Static names for pods, each with its IPv4 and IPv6 addresses. A change restarts CoreDNS.',
+    { 'db.corp.example.com': ['192.0.2.10'] },
+    { adopted: IN_COREFILE },
+  ),
+  extraPlugins: fieldDocs(
+    z.string().optional(),
+    'Corefile text for the server block .:53. A separate pod tries it before the cluster DNS gets it.',
+    'rewrite name shop.example.com web.shop.svc.cluster.local',
+    { adopted: IN_COREFILE },
+  ),
+  extraServers: fieldDocs(
+    z.string().optional(),
+    'Corefile text with further server blocks. A separate pod tries it before the cluster DNS gets it.',
+    'test.example.com:53 {\n  whoami\n}\n',
+    { adopted: IN_COREFILE },
   ),
 });
 

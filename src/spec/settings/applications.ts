@@ -24,7 +24,7 @@ export function applicationSettings(spec: ApplicationSettings): ApplicationSetti
     storage: storage?.local ? storage : undefined,
     gateway: gateway || undefined,
     traefik: hasAny(traefik?.extraArgs) ? traefik : undefined,
-    dns: hasAny(dns?.forward) ? dns : undefined,
+    dns: hasAny(dns?.forward) || hasAny(dns?.hosts) || dns?.extraPlugins || dns?.extraServers ? dns : undefined,
     containerd: hasAny(containerd?.runtimes) ? containerd : undefined,
   };
 }

@@ -1,5 +1,7 @@
 // When an edited object or a webhook is the finding, and when it is not.
+
 import { beforeAll, describe, expect, it } from 'vitest';
+import { countDrift } from '../../../src/cluster/addons/edits/drift.ts';
 import type { ObjectEdit } from '../../../src/cluster/addons/edits/edit.ts';
 import { editNotes } from '../../../src/cluster/addons/edits/notes.ts';
 import { noteOf } from '../../../src/cluster/findings/views.ts';
@@ -44,6 +46,16 @@ describe('an edit', () => {
     expect(commands(edited(COREFILE, ADDITION))).toEqual([]);
     const text = 'configmap/coredns was changed by hand in kube-system: data.Corefile differs (by kubectl-edit)';
     expect(editNotes(edited(COREFILE, ADDITION)).map(noteOf)).toMatchObject([{ text, fix: RESTORE }]);
+  });
+
+  it.each<[string, ObjectEdit, number]>([
+    ['a changed field', COREFILE, 1],
+    ['an added field', ADDITION, 1],
+    ['a restart', { ...ADDITION, added: [{ ...field, path: 'spec.template.metadata.annotations' }] }, 0],
+    ["an object that is the user's to edit", { ...COREFILE, isSeed: true }, 0],
+    ['an edit that a step overwrites', { ...COREFILE, method: 'pending' }, 0],
+  ])('counts as drift or not: %s', (_what, edit, drift) => {
+    expect(countDrift(edited(edit), [])).toBe(drift);
   });
 
   it.each<[ObjectEdit[], string]>([

@@ -33,6 +33,7 @@ export function ciliumRolloutSteps(spec: ClusterSpec, { kube }: Observed, lane: 
       lane,
       title: "wait until Cilium's agents have restarted, one node at a time",
       why: 'their settings change',
+      isImplied: 'follow-up',
       explain: async () => [...explainIdentity(spec, kube.record), ...(down.length > 0 ? [{ warning: stalled }] : [])],
       // The agent of a lost node counts as the one that may be unavailable.
       run: async (ctx, tools) =>

@@ -7,7 +7,7 @@ import { CHECK_CONTAINERD_CONFIG, isContainerdDropIn } from '../../../node/conta
 import { rootFile } from '../../../node/file.ts';
 import { ORIGINALS_DIR, STAGED_HOST_FILE } from '../../../node/paths.ts';
 import { hostFilesOn } from '../../../spec/settings/host-settings.ts';
-import type { Step } from '../../plan/step.ts';
+import type { Step, Target } from '../../plan/step.ts';
 import { validateCandidates } from '../candidates.ts';
 import type { FileGroupInput } from '../node-groups.ts';
 import { writtenCopyPath } from '../written.ts';
@@ -49,7 +49,7 @@ export function withHostFileSteps(input: FileGroupInput, packages: readonly Step
   const isEarly = (change: HostFileChange) =>
     packages.length > 0 && (isReadByApt(input, change.path) || isCorrection(input, change));
   const [early, late] = [due.filter(isEarly), due.filter((change) => !isEarly(change))];
-  return [...stepsFor(machine.name, 'apt-files', early), ...packages, ...stepsFor(machine.name, 'host-files', late)];
+  return [...stepsFor(input, 'apt-files', early), ...packages, ...stepsFor(input, 'host-files', late)];
 }
 
 /** apt's own files, the usual places of keys, and any file that one of apt's files names, such as a key or a CA. */
@@ -67,7 +67,11 @@ function isCorrection({ facts: { host } }: FileGroupInput, { path, wanted }: Hos
   return wanted === undefined || (path in (host?.originals ?? {}) && !!present && hasOwner(present, wanted.entry));
 }
 
-function stepsFor(name: string, id: string, changes: readonly HostFileChange[]): readonly Step[] {
+function stepsFor(
+  { machine: { name }, facts }: FileGroupInput,
+  id: string,
+  changes: readonly HostFileChange[],
+): readonly Step[] {
   if (changes.length === 0) return [];
   return [
     {
@@ -76,6 +80,7 @@ function stepsFor(name: string, id: string, changes: readonly HostFileChange[]):
       machine: name,
       title: `change ${count(changes.length, 'host file')}`,
       why: 'differs from spec.hostFiles',
+      targets: changes.map((one) => hostFileTarget(facts, one)),
       details: changes.filter(({ isChangedByHand }) => !isChangedByHand).map(describeChange),
       explain: async () => [
         ...changes
@@ -89,6 +94,13 @@ function stepsFor(name: string, id: string, changes: readonly HostFileChange[]):
       },
     },
   ];
+}
+
+export function hostFileTarget({ files }: FileGroupInput['facts'], change: HostFileChange): Target {
+  const { path, wanted, isChangedByHand } = change;
+  const from = files[path]?.sha256;
+  const to = wanted && 'sha256' in wanted.content ? wanted.content.sha256 : undefined;
+  return { name: path, from, to, byHand: isChangedByHand ? (from ?? 'deleted') : undefined };
 }
 
 function hidingWarning({ path }: HostFileChange): string {

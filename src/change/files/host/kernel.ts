@@ -70,6 +70,7 @@ function sysctlSteps(input: FileGroupInput): readonly Step[] {
       machine: name,
       title: `set ${count(due.length, 'sysctl')}`,
       why: 'in spec.hostSysctls',
+      targets: due.map(([key]) => ({ name: `sysctl ${key}`, from: sysctls[key] })),
       details: due.map(([key, value]) => `${key} = ${value}${sysctls[key] ? ` (running: ${sysctls[key]})` : ''}`),
       run: async (ctx, { fleet }) => {
         const remote = fleet.machine(name);

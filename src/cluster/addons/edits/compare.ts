@@ -15,8 +15,13 @@ const AUTOMATIC_MANAGERS = [FIELD_MANAGER, 'kube-controller-manager', 'kube-apis
 const PUBLIC_STRINGS = /^metadata\.labels\.|^roleRef\.|^spec\.(selector|addresses)\b|^spec\..*\]\.image$/;
 
 /** True if a person or a tool has written more than the status. */
-export function hasEditor({ metadata }: KubernetesObject): boolean {
-  return (metadata?.managedFields ?? []).some(
+export function hasEditor(object: KubernetesObject): boolean {
+  return editorsOf(object).length > 0;
+}
+
+/** Their entries of managedFields, which have the time of their last write. */
+export function editorsOf({ metadata }: KubernetesObject): readonly object[] {
+  return (metadata?.managedFields ?? []).filter(
     ({ manager = '', subresource }) => !AUTOMATIC_MANAGERS.includes(manager) && subresource !== 'status',
   );
 }

@@ -19,6 +19,14 @@ export function editNotes({ inspection }: Observation): readonly Finding[] {
   ];
 }
 
+/** Additions fail no check, so only `plan` names them. `kubectl rollout restart` adds an annotation. */
+export function addedFieldNotes({ inspection }: Observation): readonly Finding[] {
+  return (inspection?.edits?.edits ?? []).flatMap((edit) => {
+    const added = edit.added.filter(({ path }) => !/(^|\.)metadata\.(annotations|labels)\b/.test(path));
+    return edit.changed.length > 0 || edit.isSeed || added.length === 0 ? [] : editNote({ ...edit, added });
+  });
+}
+
 function editNote(edit: ObjectEdit): Finding {
   const note = { id: 'object-edited', severity: 'note', title: describeEdit(edit), more } as const;
   if (edit.method !== 'pending') return { ...note, command: restoreCommand([edit]) };

@@ -37,9 +37,9 @@ it('the three switches apply their objects, and neither drain a node nor restart
     expect.arrayContaining(['metallb-objects', 'storage-objects', 'gateway-objects', 'w1/network']),
   );
   expect(found.filter(({ disruption }) => disruption !== undefined)).toEqual([]);
-  // Control planes keep a copy of cluster.yaml for their backups.
-  const rolls = found.filter(({ id }) => id.endsWith('/roll')).map(({ title }) => title);
-  expect(rolls).toEqual(Array(3).fill('write backup configuration (1 file)'));
+  // Control planes get a new copy of cluster.yaml for their backups, without a roll.
+  const ofPlanes = found.flatMap(({ id }) => /\/(roll|cluster-file)$/.exec(id)?.[1] ?? []);
+  expect(ofPlanes).toEqual(Array(3).fill('cluster-file'));
 });
 
 it('switching off deletes workloads and classes, but no namespace and no definition', () => {

@@ -40,9 +40,9 @@ describe('monitoring', () => {
         'w2/exporter',
       ]),
     );
-    // Control planes hold a copy of cluster.yaml for their backups; that is all that a roll is for here.
-    const rolls = found.filter(({ id }) => id.endsWith('/roll')).map(({ title }) => title);
-    expect(rolls).toEqual(Array(3).fill('write backup configuration (1 file)'));
+    // Control planes get a new copy of cluster.yaml for their backups, without a roll.
+    const ofPlanes = found.flatMap(({ id }) => /\/(roll|cluster-file)$/.exec(id)?.[1] ?? []);
+    expect(ofPlanes).toEqual(Array(3).fill('cluster-file'));
   });
 
   it('leaves nothing behind when it is disabled', () => {

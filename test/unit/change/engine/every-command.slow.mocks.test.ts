@@ -20,6 +20,7 @@ import { UPGRADES_LOG } from '../../../helpers/simulated-cluster/kubeadm.ts';
 import { asKubeadmCluster, builtCluster, sha256Of } from '../../../helpers/simulated-cluster/start.ts';
 import { cli } from '../../cli/harness.ts';
 import { LAYOUTS, type Layout, ROWS, type Row, type Settings, WITHOUT_ROW } from './every-command.ts';
+import { savedPlanCases } from './saved-plan-cases.ts';
 
 // Pauses take no time, and move the clock by at least 3 s, so that waits need few attempts.
 vi.mock('node:timers/promises', () => ({
@@ -160,6 +161,14 @@ describe.each(Object.keys(LAYOUTS) as Layout[])('%s', (layout) => {
     return { cluster, line: named(row.line), stopped };
   }
 
+  function revive(state: ClusterState): SimulatedCluster {
+    const left = new SimulatedCluster(state, tick, start);
+    letTimePass(left);
+    return left;
+  }
+
+  savedPlanCases({ layout, file, prepare, revive, quorate });
+
   it.runIf(layout === 'three')(
     'an older quorate recovers the quorum, and leaves the rest to the newer one',
     async () => {
@@ -207,8 +216,7 @@ describe.each(Object.keys(LAYOUTS) as Layout[])('%s', (layout) => {
       for (const { state, yaml, atMs } of row.isKilled || row.crashes ? outages : []) {
         vi.setSystemTime(atMs);
         writeFileSync(file, yaml);
-        const left = new SimulatedCluster(state, tick, start);
-        letTimePass(left);
+        const left = revive(state);
         const isMarked = left.hosts.some((host) => host.files.has(REWIND_MARK_PATH));
         if (row.blocksUp && isMarked) expect(await quorate('up')).toMatch(`${row.blocksUp}: `);
         if (isMarked || notServing(left).join() !== stopped.join())

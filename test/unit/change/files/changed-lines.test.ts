@@ -14,6 +14,10 @@ describe('changed lines', () => {
     expect(changedLines('', 'a\nb')).toEqual(['+ a', '+ b']);
   });
 
+  it('keep their indentation', () => {
+    expect(changedLines('a:\n  b: 1\n', 'a:\n  c:\n    b: 1\n  \n')).toEqual(['-   b: 1', '+   c:', '+     b: 1']);
+  });
+
   it('leave out the digest that changes with every one of them', () => {
     expect(changedLines('quorate/digest: a\n--event-ttl=2h', 'quorate/digest: b')).toEqual(['- --event-ttl=2h']);
   });

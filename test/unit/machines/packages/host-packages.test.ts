@@ -39,8 +39,8 @@ describe('spec.hostPackages', () => {
     const steps = makePlan(listing('jq', 'nfs-common'), observed, PHASES).flatMap((phase) => phase.steps);
     const installing = steps.filter(({ title }) => title === 'install 1 package (nfs-common)');
     expect(installing.map(({ machine }) => machine)).toEqual(['cp1', 'cp2', 'cp3', 'w1', 'w2']);
-    expect(steps.filter((step) => !installing.includes(step)).map(({ details }) => details)).toEqual(
-      Array(3).fill([expect.stringContaining('(1 file): differs: /etc/quorate/cluster.yaml')]),
+    expect(steps.filter((step) => !installing.includes(step)).map(({ why }) => why)).toEqual(
+      Array(3).fill('differs: /etc/quorate/cluster.yaml'),
     );
     expect(steps.filter((step) => step.disruption)).toEqual([]);
   });

@@ -82,6 +82,35 @@ it('the gateway warns without addresses, and is refused with FIPS', () => {
   expect(problems({ gateway: true, fips: true })).toMatch(/^invalid: .*FIPS/);
 });
 
+describe('static names and own CoreDNS configuration', () => {
+  it('are stored with the cluster as they are', () => {
+    const dns = {
+      hosts: { 'DB.example.com.': ['192.0.2.10', '2001:db8::10'] },
+      extraPlugins: 'template IN A { # a } in a comment\n  answer "{{ .Name }} \\" }"\n}\n',
+      extraServers: 'a.test:53 {\n  hosts {\n  }\n}\n',
+    };
+    expect(problems({ dns })).toBe('');
+    expect(parseSpec(clusterFileText(parseSpec(JSON.stringify(fileOf({ dns }))).spec)).spec.dns).toMatchObject(dns);
+  });
+
+  it.each([
+    [{ hosts: { 'a.test }': ['192.0.2.10'] } }, 'is not a DNS name'],
+    [{ hosts: { '*.test': ['192.0.2.10'] } }, 'is a wildcard'],
+    [{ hosts: { '192.0.2.10': ['a.test'] } }, 'is an address, not a name'],
+    [{ hosts: { 'a.svc.cluster.local': ['192.0.2.10'] } }, 'is inside cluster.local'],
+    [{ hosts: { 'a.test': ['192.0.2.10'], 'A.test.': ['192.0.2.11'] } }, 'is listed twice'],
+    [{ hosts: { 'a.test': [] } }, 'has no address'],
+    [{ hosts: { 'a.test': ['192.0.2.10 }'] } }, 'is not an IP address'],
+    [{ extraPlugins: '}\na.test {' }, 'closes no block'],
+    [{ extraServers: 'a.test {' }, 'is not closed'],
+    [{ extraPlugins: 'log "a' }, 'a quote is not closed'],
+    [{ extraServers: '.:53 {\n  log\n}' }, 'quorate writes the server block'],
+    [{ hosts: { 'a.test': ['192.0.2.10'] }, extraPlugins: 'hosts {\n}' }, 'allows the plugin hosts once'],
+  ])('refuse %j', (dns, text) => {
+    expect(problems({ dns })).toMatch(new RegExp(`^invalid: .*${text}`));
+  });
+});
+
 describe('dns.forward', () => {
   it('takes zones, reverse zones, the root and ports', () => {
     const servers = ['192.0.2.53', '192.0.2.54:5353'];

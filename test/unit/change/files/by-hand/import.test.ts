@@ -133,7 +133,10 @@ describe('changes by hand', () => {
     expect(settings).toEqual([]);
     expect(left).toMatchObject([
       { lines: ['- --profiling=false'], reason: 'fields can change what quorate sets, but not remove it' },
-      { lines: ['- cpu: 250m', '+ cpu: 500m'], reason: 'cluster.yaml has no field for it' },
+      {
+        lines: [expect.stringMatching(/^- {2,}cpu: 250m/), expect.stringMatching(/^\+ {2,}cpu: 500m/)],
+        reason: 'cluster.yaml has no field for it',
+      },
       { file: '/etc/containerd/config.toml', lines: ['- a', '+ b'], reason: 'cluster.yaml has no field for it' },
       { lines: ['- a: 1', '+ a: ['] },
       {

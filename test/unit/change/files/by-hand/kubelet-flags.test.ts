@@ -119,6 +119,6 @@ it('a mount with fields that extraVolumes lacks is listed, not changed into anot
   const path = '/etc/kubernetes/manifests/kube-scheduler.yaml';
   expect(translateToSettings({ machine: 'cp1', path, written: pod([], []), current })).toMatchObject({
     settings: [],
-    rest: [{ lines: expect.arrayContaining(['+ subPath: b']) }],
+    rest: [{ lines: expect.arrayContaining([expect.stringMatching(/^\+ +subPath: b/)]) }],
   });
 });
