@@ -147,6 +147,17 @@ async function checkMembers(
       hint: `see why: quorate machine logs ${survivor.name} --component etcd; or choose another survivor: quorate diagnose`,
     });
   }
+  const isUnfinished = isInterrupted || standInHost(observed) !== undefined;
+  // Before the other checks: a recovery that failed while it grew the cluster has given the lost machines new members.
+  if (hasLeader && !isUnfinished) {
+    throw new QuorateError(
+      'ETCD_QUORUM_AT_RISK',
+      `the quorum is not lost: the etcd member of ${survivor.name} has a leader`,
+      {
+        hint: 'to add the machines that a recovery has left out: quorate up; for other faults: quorate diagnose',
+      },
+    );
+  }
   const empty = survivors.filter((machine) => !hasData(machine));
   if (empty.length > 0) {
     throw new QuorateError('USAGE', `${namesOf(empty).join(', ')}: has no etcd data and is not listed in --lost`, {
@@ -167,8 +178,7 @@ async function checkMembers(
     );
   }
   if (!hasLeader) refuseDamaged(namesOf(survivors).filter((name) => damaged.includes(name)));
-  const isUnfinished = isInterrupted || standInHost(observed) !== undefined;
-  if (!isUnfinished && (hasLeader || survivors.length >= quorum.needed)) {
+  if (!isUnfinished && survivors.length >= quorum.needed) {
     throw new QuorateError('ETCD_QUORUM_AT_RISK', 'the quorum is not lost: enough members are left', {
       hint: 'find out what has failed: quorate diagnose',
     });

@@ -89,6 +89,20 @@ it.each([
   await expect(recover(options, ['cp2', 'cp3'])).rejects.toThrow('cp3: listed in --lost, but');
 });
 
+it('a recovery that failed while it grew the cluster is continued with up', async () => {
+  outage({});
+  const status = JSON.stringify([{ Status: { header: { member_id: 1 }, leader: 1 } }]);
+  const rules: FakeRule[] = [
+    { when: ({ argv }) => argv.includes('status'), answer: { stdout: status } },
+    { when: () => true, answer: { stdout: '{"members":[{"ID":1,"name":"cp1"}]}' } },
+  ];
+  const driver = createFakeDriver({ power: 'running', rules });
+  await expect(recover({ drivers: () => driver }, ['cp2', 'cp3'])).rejects.toMatchObject({
+    message: expect.stringContaining('the quorum is not lost'),
+    hint: expect.stringContaining('quorate up'),
+  });
+});
+
 it('a panic counts with the cause that etcd has logged before it', async () => {
   const logOf = (error: string) => {
     const logged = JSON.stringify({ level: 'panic', msg: 'failed to open database', error });
