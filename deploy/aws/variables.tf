@@ -17,7 +17,7 @@ variable "name" {
 variable "kubernetes_version" {
   description = "Kubernetes version in `cluster_yaml`. Later upgrades are made with quorate, not here."
   type        = string
-  default     = "v1.37.3"
+  default     = "v1.36.8"
 }
 
 variable "cni" {

@@ -10,8 +10,10 @@ import {
 } from '../../src/artifacts/catalog.ts';
 import { versionPairs } from '../../src/artifacts/releases/upstream-ranges.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
+import { groupBy } from '../../src/core/group-by.ts';
 import { ADDONS } from '../../src/node/addons/catalogue.ts';
 import { DEFAULTS } from '../../src/spec/defaults.ts';
+import { recommendedContainerd } from '../../src/spec/versions/release-components.ts';
 import { minorRelease } from '../../src/spec/versions/releases.ts';
 import { code, page, table } from './markdown.ts';
 
@@ -77,7 +79,10 @@ function binaryRows(binaries: readonly Extract<Artifact, { kind: 'binary' }>[]):
 }
 
 function versionsSection(releases: readonly string[]): readonly string[] {
-  const pairs = releases.map((kubernetesVersion) => versionPairs({ kubernetesVersion }));
+  const pairs = releases.map((kubernetesVersion) => {
+    const containerd = recommendedContainerd(kubernetesVersion);
+    return versionPairs({ kubernetesVersion, versions: containerd ? { containerd } : {} });
+  });
   const unranged = (name: 'etcd' | 'coredns') => [
     name,
     '',
@@ -85,7 +90,11 @@ function versionsSection(releases: readonly string[]): readonly string[] {
   ];
   const ranged = (pairs[0] ?? []).map(({ component }) => {
     const own = pairs.flat().filter((pair) => pair.component === component);
-    const listed = [...new Set(own.map((pair) => pair.listed))].join('; ');
+    const lines = [...groupBy(own, ({ listed }) => listed)];
+    const lineOf = (version = '') => version.replace(/\.\d+$/, '');
+    const listed = lines
+      .map(([range, [first]]) => (lines.length > 1 ? `${range} for ${lineOf(first?.version)}` : range))
+      .join('; ');
     return [
       component,
       listed,
@@ -93,7 +102,7 @@ function versionsSection(releases: readonly string[]): readonly string[] {
     ];
   });
   return [
-    'Each column is a release of Kubernetes. **untested** marks a component whose makers do not list that release. `quorate upgrade` names those pairs for your cluster. [What quorate has run](tested.md)',
+    'Each column is a release of Kubernetes, with the components of a new cluster. **untested** marks a component whose makers do not list that release. `quorate upgrade` names those pairs for your cluster. [What quorate has run](tested.md)',
     table(
       ['component', 'upstream lists', ...releases],
       [

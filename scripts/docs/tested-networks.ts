@@ -23,6 +23,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Network[]>> = {
   life: ['Cilium'],
   policies: ['Cilium'],
   'upgrades/takeover': ['Cilium'],
+  'upgrades/tested-set': ['Cilium'],
   'vm/cilium': ['Cilium'],
   'vm/service-retry': [],
 };

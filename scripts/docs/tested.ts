@@ -28,7 +28,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     local: 'main/main clusters/cilium',
     ssh: `${SSH} clusters/ssh-cilium`,
     adopted: NO,
-    vm: 'vm/laptop vm/control-plane',
+    vm: 'vm/laptop vm/control-plane vm/balancer',
     never: "physical servers; Ubuntu itself; Debian 12's own kernel; several control planes on a stock kernel",
   },
   'a host that runs Docker': { local: NO, adopted: NO, vm: 'vm/laptop-docker' },
@@ -41,7 +41,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'changed settings': { local: 'clusters/settings', ssh: SSH, adopted: 'adopt/joins' },
   'minor upgrade': {
-    local: 'upgrades/minor',
+    local: 'upgrades/minor upgrades/tested-set',
     ssh: `clusters/offline ${years('first-stage last-stage')}`,
     adopted: 'adopt/life adopt/upgrade',
     never: 'adopted: kubeadm v1.35, upgrades of plain files',

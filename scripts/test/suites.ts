@@ -75,6 +75,7 @@ export const PULLS: Readonly<Record<string, readonly string[]>> = {
   'adopt/life': BOTH_MINORS,
   'life/years': [`--kubernetes-version ${PREVIOUS_MINOR}`, '--with-monitoring'],
   'upgrades/minor': BOTH_MINORS,
+  'upgrades/tested-set': BOTH_MINORS,
 };
 
 export interface Test {

@@ -1,6 +1,5 @@
 // Writes the first cluster.yaml for machines that Terraform created.
 import { writeYaml } from '../core/formats/yaml.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../spec/versions/releases.ts';
 import type { TerraformOutputs } from './terraform.ts';
 
 /** As with kubeadm. */
@@ -9,7 +8,10 @@ const DEFAULT_NAME = 'kubernetes';
 const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim();
 
 /** Generates cluster.yaml from the Terraform output `quorate` alone. */
-export function initialClusterYaml({ name = DEFAULT_NAME, endpoint, machines }: TerraformOutputs): string {
+export function initialClusterYaml(
+  { name = DEFAULT_NAME, endpoint, machines }: TerraformOutputs,
+  kubernetesVersion: string,
+): string {
   const has = (wanted: string) => machines.some(({ role }) => role === wanted);
   const balancer = has('loadbalancer')
     ? '# HAProxy and keepalived on dedicated machines.\n  loadBalancer: { type: haproxy }'
@@ -22,7 +24,7 @@ metadata:
   name: ${inline(name)}
 spec:
   # Version of all machines. Upgrade one minor version at a time.
-  kubernetesVersion: ${DEFAULT_KUBERNETES_VERSION}
+  kubernetesVersion: ${kubernetesVersion}
   controlPlaneEndpoint: ${writeYaml(endpoint).trim()}
   ${balancer}
 ${etcd}  machines:

@@ -4,6 +4,8 @@ import { DEFAULTS, SERVICE_OFFSETS } from './defaults.ts';
 import { nthAddress, parseIPv4 } from './network/cidr.ts';
 import { splitEndpoint } from './syntax.ts';
 import { SET_BY_CILIUM } from './upstream/cilium.ts';
+import { recommendedContainerd } from './versions/release-components.ts';
+import { withVPrefix } from './versions/versions.ts';
 import { ownValue } from './yaml/values.ts';
 
 export interface ChangedDefault {
@@ -47,6 +49,13 @@ export const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     former: 'v1.5.2',
     value: () => DEFAULTS.runc,
     effect: 'security fixes; each node is drained once',
+    isOfMachines: true,
+  },
+  {
+    field: 'versions.containerd',
+    former: 'v2.4.1',
+    value: ({ spec }) => recommendedContainerd(withVPrefix(spec.kubernetesVersion ?? '')),
+    // No effect, because it would downgrade a running cluster.
     isOfMachines: true,
   },
   {

@@ -183,10 +183,12 @@ const CLUSTERS = {
       machines: ({ address }) => ({ address6: `fd00:161::${address.slice(-2)}` }),
     },
   ],
+  'tested-set': ['10.93.14', { ...ALONE, cni: 'cilium', kubernetesVersion: PREVIOUS_MINOR }, NO_APPLICATIONS],
   unfit: ['10.93.41', { ...SSH, ...ALONE }],
+  'vm-balancer': ['10.93.13', { ...SSH, ...ALONE, loadBalancers: 1 }, { ...LOW_DISK_THRESHOLDS, timeFactor: 10 }],
   'vm-cilium': [
     '10.93.8',
-    { ...SSH, ...SMALL, cni: 'cilium' },
+    { ...SSH, ...SMALL, cni: 'cilium', kubernetesVersion: PREVIOUS_MINOR },
     {
       ...LOW_DISK_THRESHOLDS,
       timeFactor: 10,

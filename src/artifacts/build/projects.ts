@@ -75,6 +75,7 @@ const SUMS: Readonly<Record<string, string>> = {
   'go.etcd.io/etcd/etcdutl/v3@v3.6.14': 'h1:H6FVG+7H1qkc3KspUwThNBow0qJVmq8IfRGzrlg3QT0=',
   'github.com/containerd/containerd/v2@v2.4.2': 'h1:p6Qg+xbEz8lvwdhHDx0U469xENvp4LgGBx+E7djXkGw=',
   'github.com/containerd/containerd/v2@v2.4.1': 'h1:DUx/ZJN7cEu0WuzHClDB+68H/bqMEH5pWoEjf0ae4hc=',
+  'github.com/containerd/containerd/v2@v2.3.8': 'h1:8YRXAismZco72vfF3gBFkTdGOhluzgj8hATkGPxCLlU=',
   'github.com/opencontainers/runc@v1.5.4': 'h1:v3/+drHftjjV2bsFs3CFro746QC6QYy8zG/uM/dODJc=',
   'github.com/opencontainers/runc@v1.5.2': 'h1:eUUowc2WJCnFYzI87C1WqRcu356Dk/wsoi90y+2wEfE=',
   'github.com/containernetworking/plugins@v1.9.1': 'h1:8oU6WsIsU3bpnNZuvHp74a6cE1MJwbj2P7s4/yTUNlA=',

@@ -1,7 +1,8 @@
 // Which components their makers have tested with a release of Kubernetes. Pure.
 import { groupBy } from '../../core/group-by.ts';
+import { parseSpec } from '../../spec/load.ts';
 import { CONTAINERD_RANGES } from '../../spec/versions/release-components.ts';
-import type { UpstreamRange } from '../../spec/versions/releases.ts';
+import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS, type UpstreamRange } from '../../spec/versions/releases.ts';
 import { parseVersion } from '../../spec/versions/versions.ts';
 import { ADDON_RECORDS } from '../addons/index.ts';
 import type { AddonRecord, ArtifactRequirements } from '../addons/record.ts';
@@ -41,6 +42,15 @@ export function versionPairs(
 export function untestedPairs(needs: ArtifactRequirements): readonly VersionPair[] {
   const pairs = versionPairs(needs, ({ isWanted }) => isWanted(needs));
   return pairs.flatMap(({ isTested, ...pair }) => (isTested ? [] : pair));
+}
+
+/** The first cluster.yaml, for the newest release that the makers of all its components list. */
+export function withTestedRelease(render: (kubernetesVersion: string) => string): string {
+  for (const version of KUBERNETES_VERSIONS) {
+    const text = render(version);
+    if (untestedPairs(parseSpec(text, 'cluster.yaml', { unsupported: 'allow' }).spec).length === 0) return text;
+  }
+  return render(DEFAULT_KUBERNETES_VERSION);
 }
 
 /** A line for each version of a component. */

@@ -1,4 +1,5 @@
 import { Argument, InvalidArgumentError, Option } from 'commander';
+import { withTestedRelease } from '../../artifacts/releases/upstream-ranges.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { createFile, replaceUserFile } from '../../core/files/atomic-file.ts';
@@ -63,7 +64,10 @@ export const command: CommandDefinition = {
       '--subnet <cidr>',
       'the network of your hosts, of any size; or a /24 for local machines (default: a free one)',
     ),
-    new Option('--kubernetes-version <version>', 'the Kubernetes version (default: the newest tested release)'),
+    new Option(
+      '--kubernetes-version <version>',
+      'the Kubernetes version (default: the newest that all components support)',
+    ),
     new Option('-f, --file <file>', 'where to write; - is standard output').default(DEFAULT_FILE),
     new Option('--force', 'replace an existing file'),
   ],
@@ -90,7 +94,7 @@ const NAME_WITH_HOSTS = 'kubernetes';
 export async function run({ ctx }: Session, { args, options }: Invocation<Flags, [string[]]>): Promise<Result> {
   const { file, force = false, ...flags } = options;
   const choices = await choicesOf(ctx, args[0], flags);
-  const content = renderClusterYaml(choices);
+  const content = withTestedRelease((kubernetesVersion) => renderClusterYaml({ kubernetesVersion, ...choices }));
   const { machines } = choices.site ?? {};
   for (const { message, fix } of machines ? parseSpec(content, file, { unsupported: 'allow' }).warnings : [])
     ctx.emit('warning', { text: `${message}; fix: ${fix}` });

@@ -1,6 +1,7 @@
 // spec.versions
 import * as z from 'zod';
 import { DEFAULTS } from '../defaults.ts';
+import { recommendedContainerd } from '../versions/release-components.ts';
 import { fieldDocs, patternString } from './field.ts';
 
 const release = () =>
@@ -10,7 +11,11 @@ export const versions = fieldDocs(
   z
     .strictObject({
       runc: fieldDocs(release(), `A change drains the nodes in turn. Default: ${DEFAULTS.runc}.`, DEFAULTS.runc),
-      containerd: fieldDocs(release(), 'A change drains the nodes in turn.', 'v2.4.3'),
+      containerd: fieldDocs(
+        release(),
+        `A change drains the nodes in turn. Default: ${recommendedContainerd('v1.36.0')} for a new cluster of Kubernetes v1.36; a running cluster keeps its value.`,
+        'v2.4.3',
+      ),
       etcd: fieldDocs(release(), 'A change restarts the members in turn.', 'v3.7.5'),
     })
     .optional(),

@@ -35,6 +35,7 @@ const BEFORE_1_34 = { ...IN_1_36, etcd: 'v3.5.37' } as const;
  */
 const RELEASES: Readonly<Record<(typeof KUBERNETES_VERSIONS)[number], Release>> = {
   'v1.37.3': { moduleSum: 'h1:pdZOIMZqh0tZRW6V/fkDfxMQqRdYKWM/IN5E26rfIk8=' },
+  'v1.36.8': { moduleSum: 'h1:qDZI4QYc3t2Uzh7VvNDrTanpG2lw+P6MwpWVZMU8WaA=', parts: IN_1_36 },
   'v1.36.3': { moduleSum: 'h1:qDQdoMiluAE2Eab6Fa52YV+WjiGz9mZFFoagEA6cI+o=', parts: IN_1_36 },
   'v1.36.1': { moduleSum: 'h1:Mt7NKigaZ2KmOmCLhX81lGlH9JU5wjXnYhXnxAun9XA=', parts: EARLIER },
   'v1.35.4': { moduleSum: 'h1:o/8dBC/pHVpYoGV4OAIytAlNPZbdYVTXJHoYvXC4qzM=', parts: BEFORE_1_36 },
@@ -56,8 +57,16 @@ const COMPONENTS: Parts = {
   pause: '3.10.2',
 };
 
-/** From containerd's RELEASES.md, "Kubernetes Support". One for each line that a release has. */
-export const CONTAINERD_RANGES: readonly UpstreamRange[] = [{ line: 'v2.4', oldest: 'v1.37', newest: 'v1.37' }];
+/** From containerd's RELEASES.md, "Kubernetes Support". One for each line that a cluster can have. */
+export const CONTAINERD_RANGES: readonly UpstreamRange[] = [
+  { line: 'v2.4', oldest: 'v1.37', newest: 'v1.37' },
+  { line: 'v2.3', oldest: 'v1.36', newest: 'v1.37' },
+];
+
+/** The containerd of new clusters, where upstream does not list the release's own. Running clusters keep theirs. */
+export function recommendedContainerd(kubernetes: string): string | undefined {
+  return kubernetes.startsWith('v1.36.') ? 'v2.3.8' : undefined;
+}
 
 /** An unlisted release has the components of the previous listed release. */
 export function listedComponents(version: string): Parts {

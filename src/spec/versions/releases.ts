@@ -5,7 +5,7 @@ import { isOlder, parseVersion, type Version } from './versions.ts';
  * Releases that quorate is tested with: the one for new clusters, then the others, newest first. Other patch releases
  * of the same minor versions work too.
  */
-export const KUBERNETES_VERSIONS = ['v1.37.3', 'v1.36.3', 'v1.36.1', 'v1.35.4', 'v1.34.4'] as const;
+export const KUBERNETES_VERSIONS = ['v1.37.3', 'v1.36.8', 'v1.36.3', 'v1.36.1', 'v1.35.4', 'v1.34.4'] as const;
 
 /** The last release of each older minor version. Only adopted clusters run these minor versions. */
 export const ADOPTED_VERSIONS: readonly string[] = ['v1.33.13', 'v1.32.13', 'v1.31.14', 'v1.30.14'];

@@ -1,4 +1,5 @@
 // Options and output that the artifacts commands share.
+
 import { Argument, Option } from 'commander';
 import { knownArchitectures } from '../../../artifacts/architectures.ts';
 import type { BundleOpener } from '../../../artifacts/bundle/open.ts';
@@ -25,6 +26,8 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import { didYouMean } from '../../../spec/mistakes/suggest.ts';
 import { withNewDefaults } from '../../../spec/omitted-fields.ts';
 import type { ClusterSpec, RegistriesSpec } from '../../../spec/types.ts';
+import type { PinnedVersions } from '../../../spec/versions/pinned-versions.ts';
+import { recommendedContainerd } from '../../../spec/versions/release-components.ts';
 import { withVPrefix } from '../../../spec/versions/versions.ts';
 import type { Invocation, Result, Session } from '../../command.ts';
 
@@ -92,6 +95,16 @@ function asItMayRun(spec: ClusterSpec): ClusterSpec {
   return isOpen ? { ...spec, networking: { ...spec.networking, former: 'flannel' } } : spec;
 }
 
+/** Until this host has seen the cluster, it can be new, or keep the containerd of its release. The first is for a new one. */
+function possibleVersions(
+  { omitted, versions }: ClusterSpec,
+  kubernetesVersion: string,
+): readonly (PinnedVersions | undefined)[] {
+  const isOpen = omitted?.stored === undefined && omitted?.defaults['versions.containerd'] !== undefined;
+  if (!isOpen) return [versions];
+  return [recommendedContainerd(kubernetesVersion), undefined].map((containerd) => ({ ...versions, containerd }));
+}
+
 /** `bundle`: searched first. Throws SPEC_UNSUPPORTED for an unknown version, USAGE for an unknown name. */
 export async function selectArtifacts(
   session: Session,
@@ -106,15 +119,18 @@ export async function selectArtifacts(
   await discoverRelease(session.ctx, kubernetesVersion, bundle);
   const fips = flags.fips ?? spec.fips;
   const architectures = flags.arch ?? (await knownArchitectures(running));
+  const [versions, ...otherVersions] = possibleVersions(running, kubernetesVersion);
   if (names.length > 0) {
-    const all = allArtifacts(kubernetesVersion, spec.versions);
+    const all = allArtifacts(kubernetesVersion, versions);
     for (const name of names) requireKnown(name, all);
     const named = all.filter(({ name }) => names.includes(name));
-    const wanted = named.flatMap((one) => (one.name === 'helm' ? one : forArchitectures([one], architectures)));
-    return { kubernetesVersion, registries, artifacts: withFips(wanted, fips) };
+    const chosen = named.flatMap((one) => (one.name === 'helm' ? one : forArchitectures([one], architectures)));
+    return { kubernetesVersion, registries, artifacts: withFips(chosen, fips) };
   }
   const monitoring = { enabled: flags.withMonitoring === true || monitored.enabled };
-  const needs = [{ ...spec, networking }, ...(flags.withRunning ? [asItMayRun(running)] : [])];
+  const wanted = { ...spec, networking, versions };
+  const mayRun = [asItMayRun(running), ...otherVersions.map((other) => ({ ...wanted, versions: other }))];
+  const needs = [wanted, ...(flags.withRunning ? mayRun : [])];
   const all = needs.flatMap((one) => requiredArtifacts({ ...one, kubernetesVersion, monitoring, fips }));
   const required = [...new Map(all.map((artifact) => [JSON.stringify(artifact), artifact])).values()];
   const added =

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
+import { withTestedRelease } from '../../../artifacts/releases/upstream-ranges.ts';
 import { initialClusterYaml } from '../../../cloud/first-file.ts';
 import {
   compareMachines,
@@ -234,7 +235,7 @@ async function writeFirst({ session, file, flags }: Import, outputs: TerraformOu
   // Parsed separately, so that errors have this text's line numbers.
   const listed = clusterYaml === undefined ? [] : parseSpec(clusterYaml, source).spec.machines;
   const { found, notes: sshNotes } = await withAliases(session.ctx, outputs, listed);
-  const text = clusterYaml ?? initialClusterYaml(found);
+  const text = clusterYaml ?? withTestedRelease((version) => initialClusterYaml(found, version));
   const { spec } = parseSpec(text, source);
   const notes = [
     ...(clusterYaml === undefined

@@ -135,7 +135,7 @@ describe('releases of upstream', () => {
     const env = { ...process.env, GOPROXY: 'https://proxy.example' };
     const found = await lookUpReleases(ctx, { network, env, now });
     expect(found).toMatchObject({ checkedAt: '2026-12-20T19:00:00Z' });
-    expect(found.versions.slice(0, 3)).toEqual([NEWEST, 'v1.36.9', 'v1.36.3']);
+    expect(found.versions.slice(0, 3)).toEqual([NEWEST, 'v1.36.9', 'v1.36.8']);
     expect(found.versions).toContain('v1.35.12');
     expect(found.versions.join()).not.toMatch(/rc|v1\.12/);
     expect(await knownReleases()).toEqual(found);

@@ -150,7 +150,7 @@ describe('the report of versions', () => {
     const cilium = { ...spec, networking: { ...spec.networking, cni: 'cilium' as const } };
     const screen = renderVersions(await upgradeReport(ctx, cilium, { releases, patches, today }), PLAIN_THEME);
     expect(screen).toContain('upstream has not tested cilium v1.20.5 with Kubernetes v1.37.3; it lists v1.33 to v1.36');
-    expect(screen).toMatch(/has not tested containerd v2\.4\.2 with Kubernetes v1\.36\.9, v1\.36\.3;/);
+    expect(screen).toMatch(/has not tested containerd v2\.4\.2 with Kubernetes v1\.36\.9, v1\.36\.8, v1\.36\.3;/);
   });
 
   it('recommends the newest patch release, and the next minor version after the end of life', async () => {

@@ -1,12 +1,18 @@
-import { expect, it } from 'vitest';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { componentVersions, requiredArtifacts, withRehearsalPrograms } from '../../../../src/artifacts/catalog.ts';
 import { forArch, goArch } from '../../../../src/artifacts/platform.ts';
 import { binariesFor } from '../../../../src/artifacts/recipes/recipes.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
 import { demoSpec, renderClusterYaml } from '../../../../src/spec/init.ts';
-import { type LoadedSpec, parseSpec, specWithVersion } from '../../../../src/spec/load.ts';
+import { type LoadedSpec, loadSpec, parseSpec, specWithVersion } from '../../../../src/spec/load.ts';
+import { storedValuesOf, withNewDefaults, withStoredValues } from '../../../../src/spec/omitted-fields.ts';
+import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import type { PinnedVersions } from '../../../../src/spec/versions/pinned-versions.ts';
 import { KUBERNETES_VERSIONS } from '../../../../src/spec/versions/releases.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const load = (versions: PinnedVersions, kubernetesVersion = 'v1.37.3'): LoadedSpec =>
   parseSpec(clusterFileText({ ...demoSpec(), kubernetesVersion, versions }));
@@ -52,4 +58,45 @@ it.each(KUBERNETES_VERSIONS)('gives a new cluster of %s a patched runc, and leav
   expect([...runcOf(spec.versions), ...runcOf()].map((one) => one.version)).toEqual(['v1.5.4', 'v1.5.2']);
   expect(warnings.filter(({ message }) => message.includes('runc'))).toEqual([]);
   expect(runcOf(spec.versions).flatMap(binariesFor)[0]?.project.modules[0]?.sum).toMatch(/^h1:/);
+});
+
+describe('containerd, where cluster.yaml omits it', () => {
+  const directory = useDirectory();
+  const containerdOf = ({ kubernetesVersion, versions }: ClusterSpec) =>
+    componentVersions(kubernetesVersion, versions).containerd;
+
+  async function specOf(kubernetesVersion: string): Promise<ClusterSpec> {
+    const path = join(directory, 'cluster.yaml');
+    await writeFile(path, renderClusterYaml({ kubernetesVersion }));
+    return (await loadSpec(path)).spec;
+  }
+
+  /** The next command, after the cluster has stored `spec` and its file has this version. */
+  const next = async (spec: ClusterSpec, version: string) =>
+    withNewDefaults(withStoredValues(await specOf(version), storedValuesOf(parse(clusterFileText(spec)))));
+
+  it('is v2.3 in a new cluster of v1.36, v2.4 after its upgrade, and v2.3 on a worker that is held back', async () => {
+    const built = await specOf('v1.36.8');
+    const upgraded = await next(built, 'v1.37.3');
+    const held = { ...upgraded, kubernetesVersion: 'v1.36.8' };
+    const specs = [built, await next(built, 'v1.36.8'), upgraded, held];
+    expect(specs.map(containerdOf)).toEqual(['v2.3.8', 'v2.3.8', 'v2.4.2', 'v2.3.8']);
+  });
+
+  it.each([
+    ['was built before this default', { ...demoSpec(), kubernetesVersion: 'v1.36.8' }, 'v2.4.2'],
+    ['comes from v1.35', demoSpec({ kubernetesVersion: 'v1.35.4' }), 'v2.4.2'],
+    ['had a pin', load({ containerd: 'v2.4.3' }, 'v1.36.8').spec, 'v2.4.3'],
+  ])('is not downgraded in a cluster that %s', async (_, running, expected) => {
+    expect(containerdOf(await next(running, 'v1.36.8'))).toBe(expected);
+  });
+});
+
+it('a pin chooses containerd v2.3 only from Kubernetes v1.36 on, and never an older patch release', () => {
+  expect(() => load({ containerd: 'v2.3.8' }, 'v1.35.4')).toThrow(/another minor version/);
+  expect(load({ containerd: 'v2.3.8' }).warnings.map(({ message }) => message)).toEqual([
+    expect.stringContaining('has no effect'),
+  ]);
+  const pins = ['v2.3.1', 'v2.3.10'].map((containerd) => componentVersions('v1.36.8', { containerd }).containerd);
+  expect(pins).toEqual(['v2.3.8', 'v2.3.10']);
 });
