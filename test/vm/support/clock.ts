@@ -22,6 +22,7 @@ const SERVICE = `[Service]
 ExecStart=/usr/bin/perl /etc/follow-clock.pl
 CPUSchedulingPolicy=fifo
 CPUSchedulingPriority=50
+OOMScoreAdjust=-1000
 `;
 
 export async function addClockFollower(root: string): Promise<void> {

@@ -48,6 +48,8 @@ export interface VmOptions {
 export interface Vm {
   readonly address: string;
   readonly gateway: string;
+  /** The network namespace of the gateway. */
+  readonly namespace: string;
   /** Runs a shell command as root, and logs it with its output. */
   run(command: string, input?: string, options?: { readonly isQuiet?: boolean }): Promise<Ran>;
   /** The same; returns standard output, or fails with all output. */
@@ -93,7 +95,7 @@ export async function startVm(options: VmOptions): Promise<Vm> {
     await run('systemctl reboot');
     bootId = await booted(bootId);
   };
-  return { address, gateway, run, must, reboot, remove };
+  return { address, gateway, namespace, run, must, reboot, remove };
 }
 
 const isDated = ({ clock }: VmOptions): boolean => clock === 'slow, dated' && !HAS_KVM;
