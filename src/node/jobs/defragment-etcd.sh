@@ -2,7 +2,6 @@
 # Written by quorate. Frees the unused space in etcd's files. Each machine with a member starts it at the same time,
 # and the leader's machine does the work for all: one member after the other, its own last. A retry does the work
 # wherever the leader is by then. Exits with 75 if it is postponed.
-# `quorate etcd defrag` passes the name of this machine's member, to defragment only that one.
 set -u
 . lib/lock.sh
 . lib/defragment-member.sh
@@ -24,7 +23,7 @@ is_worth_it() {
   read -r _ size in_use _ <<EOT
 $(status "$1")
 EOT
-  [ "${size:-0}" -ge "$DEFRAG_MIN_BYTES" ] && [ $(((size - in_use) * 100)) -gt $((size * min_percent)) ]
+  [ "$size" -ge "$DEFRAG_MIN_BYTES" ] && [ $(((size - in_use) * 100)) -gt $((size * min_percent)) ]
 }
 
 # can_spare ID: the other members are a quorum.
@@ -45,52 +44,29 @@ has_caught_up() {
   read -r role _ _ applied <<EOT
 $(status "$1")
 EOT
-  [ "${role:-lost}" != lost ] && [ "$applied" -ge "$2" ]
+  [ "$role" != lost ] && [ "$applied" -ge "$2" ]
 }
 
-# centiseconds: since the boot.
-centiseconds() { sed 's/ .*//; s/\.//; s/^0*//' /proc/uptime; }
-
-# last_of ROLE: id, name and URL of the last voter with that role.
-last_of() {
-  voters | while read -r id name url; do
-    case $(status "$url") in "$1"*) echo "$id $name $url" ;; esac
-  done | tail -n 1
-}
-
-# defragment NAME URL: returns once the member is as good as the others again.
+# defragment ID NAME URL: returns once the member is as good as the others again.
 defragment() {
-  read -r role before _ <<EOT
-$(status "$2")
-EOT
-  # The leader hands over first: while it is busy, all writes would wait for an election.
-  if [ "$role" = leader ] && heir=$(last_of follower) && [ -n "$heir" ]; then
-    ask "$2" move-leader "${heir%% *}" >/dev/null || stop "the leader could not transfer leadership" 1
-  fi
-  began=$(centiseconds)
-  ask "$2" defrag --command-timeout="${DEFRAG_DEADLINE_S}s" >/dev/null || stop "$1 could not be defragmented" 1
-  paused_ms=$((($(centiseconds) - began) * 10))
-  leading=$(last_of leader)
+  # With fewer than three members, waiting does not help.
+  can_spare "$1" || stop "$2 is not defragmented: without it, etcd would have no quorum" $((total < 3 ? 0 : 75))
+  before=$size
+  ask "$3" defrag --command-timeout="${DEFRAG_DEADLINE_S}s" >/dev/null || stop "$2 could not be defragmented" 1
   read -r _ _ _ goal <<EOT
-$(status "${leading##* }")
+$(status "$leader_url")
 EOT
   tries=0
-  until has_caught_up "$2" "${goal:-0}"; do
+  until has_caught_up "$3" "$goal"; do
     tries=$((tries + 1))
-    [ $tries -lt "$DEFRAG_DEADLINE_S" ] || stop "$1 does not catch up with the leader" 1
+    [ $tries -lt "$DEFRAG_DEADLINE_S" ] || stop "$2 does not catch up with the leader" 1
     sleep 1
   done
   read -r _ after _ <<EOT
-$(status "$2")
+$(status "$3")
 EOT
-  echo "$1: $((before / 1048576)) MiB before, $((after / 1048576)) MiB now"
+  echo "$2: $((before / 1048576)) MiB before, $((after / 1048576)) MiB now"
 }
-
-# The command holds the lock, and has asked the quorum gate.
-if [ $# -gt 0 ]; then
-  defragment "$1" $own >&2
-  stop $paused_ms
-fi
 
 case $(status $own) in
   leader*) ;;
@@ -115,20 +91,27 @@ trap 'exit 1' HUP INT TERM
 alarms=$(ask $own alarm list) || stop "etcd does not answer" 1
 [ -z "$alarms" ] || stop "etcd has raised an alarm, see quorate etcd status: $alarms" 1
 
-# defragment_if_due ID NAME URL
-defragment_if_due() {
-  is_worth_it "$3" || return 0
-  # With fewer than three members, waiting does not help.
-  can_spare "$1" || stop "$2 is not defragmented: without it, etcd would have no quorum" $((total < 3 ? 0 : 75))
-  defragment "$2" "$3"
-}
-
-leader=$(last_of leader)
+members=$(voters)
+leader=$(echo "$members" | while read -r id name url; do
+  case $(status "$url") in leader*) echo "$id $name $url"; break ;; esac
+done)
 [ -n "$leader" ] || stop "postponed: the etcd leader does not respond" 75
+heir='' leader_url=${leader##* }
 while read -r id name url; do
-  case $(status "$url") in follower*) defragment_if_due "$id" "$name" "$url" ;; esac
+  case $(status "$url") in
+    follower*)
+      heir=$id
+      ! is_worth_it "$url" || defragment "$id" "$name" "$url"
+      ;;
+  esac
 done <<EOT
-$(voters)
+$members
 EOT
-# shellcheck disable=SC2086 # three words
-defragment_if_due $leader
+
+# The leader hands over first: an election would stop all writes for a second.
+if [ -n "$heir" ] && is_worth_it "$leader_url"; then
+  ask "$leader_url" move-leader "$heir" >/dev/null || stop "the leader could not transfer leadership" 1
+  leader_url=$(echo "$members" | awk -v id="$heir" '$1 == id { print $3 }')
+  # shellcheck disable=SC2086 # three words
+  defragment $leader
+fi
