@@ -1,6 +1,7 @@
 // Reads the files that users name: within a limit, also from a pipe, and as UTF-8.
 import { constants, createReadStream, openSync, readFileSync, statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { devNull } from 'node:os';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { shellQuote } from '../text.ts';
 import { FILE_LIMITS, type FileLimit, RefusedFile, requireSize } from './limits.ts';
@@ -22,6 +23,7 @@ export async function readUserFile(path: string, limit: FileLimit = FILE_LIMITS.
 
 /** For the few readers that cannot wait. It refuses pipes, which would block signals. */
 export function readUserFileSync(path: string, limit: FileLimit = FILE_LIMITS.small): Buffer {
+  if (path === devNull) return Buffer.alloc(0);
   const info = statSync(path);
   if (!info.isFile()) throw new RefusedFile('it is not a regular file');
   requireSize(info.size, limit);
