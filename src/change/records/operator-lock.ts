@@ -106,7 +106,7 @@ function warnOfFew(ctx: Context, fleet: Fleet, observed: Observation, names: rea
   ctx.emit('warning', { text });
 }
 
-/** Arguments of the script: take, beat, describe or drop, the run's id, then its description and the id of a dead holder. */
+/** The script's arguments: take, beat, describe or drop; the run's id; its description; the id of a dead holder. */
 function run(ctx: Context, fleet: Fleet, name: string, timeoutMs: number, ...args: readonly string[]) {
   const argv = ['sh', '-c', LOCK_SCRIPT, 'lock', ...args];
   return fleet.machine(name).exec(ctx, argv, { allowFailure: true, timeoutMs });

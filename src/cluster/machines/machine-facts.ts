@@ -37,21 +37,16 @@ import { DATA_DIRECTORIES, parseKernelFacts, WORKING_DIRECTORIES } from './kerne
 import listTables from './list-tables.sh';
 import { parseNetworkFacts } from './network-facts.ts';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from './next-boot.ts';
-import portHolders from './port-holders.sh';
 import { parseComponents, parseStarts } from './process-facts.ts';
 
-export const FACTS_SCRIPT: string = renderScript(
-  factsScript,
-  {
-    LIST_TABLES: renderScript(listTables),
-    HOST_PACKAGES: HOST_PACKAGES.join(' '),
-    DATA_DIRECTORIES: DATA_DIRECTORIES.join(' '),
-    WORKING_DIRECTORIES: WORKING_DIRECTORIES.join(' '),
-    KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),
-    KERNEL_MODULES: OBSERVED_MODULES.join(' '),
-  },
-  { 'port-holders': portHolders },
-);
+export const FACTS_SCRIPT: string = renderScript(factsScript, {
+  LIST_TABLES: renderScript(listTables),
+  HOST_PACKAGES: HOST_PACKAGES.join(' '),
+  DATA_DIRECTORIES: DATA_DIRECTORIES.join(' '),
+  WORKING_DIRECTORIES: WORKING_DIRECTORIES.join(' '),
+  KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),
+  KERNEL_MODULES: OBSERVED_MODULES.join(' '),
+});
 
 const backupCopy: z.ZodType<SuccessfulBackup> = z.object({
   machine: z.string(),

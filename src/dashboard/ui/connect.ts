@@ -28,8 +28,8 @@ export async function readErrorMessage(answer: Response): Promise<string> {
 }
 
 /**
- * Calls `onChange` after each batch of updates. Reconnects until the server no longer knows this page's session. Returns a
- * function that disconnects.
+ * Calls `onChange` after each batch of updates. Reconnects until the server no longer knows this page's session.
+ * Returns a function that disconnects.
  */
 export function connect(onChange: (live: LiveState) => void): () => void {
   let live = INITIAL_STATE;

@@ -45,6 +45,7 @@ import originals from './lib/originals.sh';
 import ownHost from './lib/own-host.sh';
 import ownProcesses from './lib/own-processes.sh';
 import podNetworks from './lib/pod-networks.sh';
+import portHolders from './lib/port-holders.sh';
 import privateVolumes from './lib/private-volumes.sh';
 import programs from './lib/programs.sh';
 import reboot from './lib/reboot.sh';
@@ -116,6 +117,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'own-processes': ownProcesses,
   'pod-networks': podNetworks,
   'private-volumes': privateVolumes,
+  'port-holders': portHolders,
   programs,
   reboot,
   'remove-cilium': removeCilium,

@@ -2,9 +2,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { withTestedRelease } from '../../../src/artifacts/releases/upstream-ranges.ts';
 import { firewallRules } from '../../../src/node/network/network.ts';
 import { ETCD_DATA_DIR } from '../../../src/node/paths.ts';
 import { DEFAULTS } from '../../../src/spec/defaults.ts';
+import { renderClusterYaml } from '../../../src/spec/init.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
 import {
   API_SERVER_PORT,
   HAPROXY_METRICS_PORT,
@@ -13,7 +16,6 @@ import {
   TRANSFER_PORT,
   VXLAN_PORT,
 } from '../../../src/spec/network/ports.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/versions/releases.ts';
 import { ciliumNetworking, makeSpec } from '../../helpers/spec/spec.ts';
 import { ROOT } from '../repo/sources.ts';
 import { CONTROLLER_CALLS } from './controller-calls.ts';
@@ -128,7 +130,8 @@ describe('the AWS module', () => {
 
   it('has the defaults of quorate', () => {
     const inputs = new Map(entriesOf(files, 'variable').map(([name, input]) => [name, input.default]));
-    expect(inputs.get('kubernetes_version')).toBe(DEFAULT_KUBERNETES_VERSION);
+    const first = withTestedRelease((kubernetesVersion) => renderClusterYaml({ driver: 'ssh', kubernetesVersion }));
+    expect(inputs.get('kubernetes_version')).toBe(parseSpec(first).spec.kubernetesVersion);
     expect(inputs.get('pod_cidr')).toBe(DEFAULTS.podSubnet);
     expect(inputs.get('service_cidr')).toBe(DEFAULTS.serviceSubnet);
     expect(text).toContain(`directory = "${ETCD_DATA_DIR}"\n`);

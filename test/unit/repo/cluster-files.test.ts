@@ -16,10 +16,9 @@ it('the README shows what its init writes', async () => {
   expect(await fileOf('README.md')).toBe(/```yaml\n([\s\S]*?)```/.exec(page('README.md').text)?.[1]);
 });
 
-it('the VM test and the AWS module have the release that init chooses for hosts', async () => {
+it('the VM test has the release that init chooses for hosts', async () => {
   const { kubernetesVersion } = parseSpec(await fileOf('README.md')).spec;
   expect(parseSpec(clusterYaml('vm-cilium')).spec.kubernetesVersion).toBe(kubernetesVersion);
-  expect(page('deploy/aws/variables.tf').text).toContain(`default     = "${kubernetesVersion}"`);
 });
 
 it.each(['README.md', 'docs/get-started/production-cluster.md', 'docs/get-started/cloud.md'])(

@@ -95,7 +95,7 @@ function asItMayRun(spec: ClusterSpec): ClusterSpec {
   return isOpen ? { ...spec, networking: { ...spec.networking, former: 'flannel' } } : spec;
 }
 
-/** Until this host has seen the cluster, it can be new, or keep the containerd of its release. The first is for a new one. */
+/** Until this host has seen the cluster, it may be new, or have its release's containerd. A new one comes first. */
 function possibleVersions(
   { omitted, versions }: ClusterSpec,
   kubernetesVersion: string,

@@ -123,11 +123,11 @@ describe('memoryLimit in cluster.yaml', () => {
   });
 
   it.each([
-    ['apiServer: { memoryLimit: 4GB }', 'is not a memory limit', 'write: memoryLimit: 4Gi'],
+    ['apiServer: { memoryLimit: 4GB }', 'is not a memory limit', 'in a form such as 4Gi'],
     ['apiServer: { memoryLimit: 4096m }', 'is not a memory limit', 'write: memoryLimit: 4096Mi'],
-    ['apiServer: { memoryLimit: 4 }', 'must be', 'memoryLimit: 4Gi'],
-    ['apiServer: { memoryLimit: 50% }', 'is not a memory limit', 'memoryLimit: 4Gi'],
-    ['etcd: { memoryLimit: unlimited }', 'is not a memory limit', 'write: memoryLimit: none'],
+    ['apiServer: { memoryLimit: 4 }', 'must be', 'in a form such as 4Gi'],
+    ['apiServer: { memoryLimit: 50% }', 'is not a memory limit', 'in a form such as 4Gi'],
+    ['etcd: { memoryLimit: unlimited }', 'with Mi or Gi, or none', 'in a form such as 4Gi'],
     ['apiServer: { memoryLimit: 4Mi }', 'is less than 1Gi', 'write: memoryLimit: 1Gi or more'],
     ['scheduler: { memoryLimit: 0Gi }', 'is less than 256Mi', 'write: memoryLimit: 256Mi or more'],
   ])('is refused as %s', (settings, message, fix) => {
