@@ -37,6 +37,7 @@ export async function explainMoves(
   );
   return [
     ...moves.flatMap(movedVolumes).map(volumeDetail),
+    ...(moves.length === 0 ? [] : ['the pods of these volumes stay down longer, while their last changes are copied']),
     ...machines.flatMap((name, at) => (missing[at]?.length ? `installs ${missing[at].join(' and ')} on ${name}` : [])),
   ];
 }
