@@ -325,7 +325,7 @@ it('moves 200,000 small files and odd ones, the volumes of pods that share one, 
 
 it('removes the worker of a 2 GB database that takes writes all over its tables', async () => {
   const [source, target] = await workers();
-  await execa('pgbench', [...SERVER, '--initialize', '--init-steps=dtGvp', `--scale=${SCALE}`]);
+  await execa('pgbench', [...SERVER, '--initialize', '--init-steps=dtGvp', `--scale=${SCALE}`, 'postgres']);
   const size = Number(
     (await execa('psql', [...SERVER, '-Atc', "select pg_database_size('postgres')", '-c', 'checkpoint'])).stdout.split(
       '\n',
@@ -334,7 +334,7 @@ it('removes the worker of a 2 GB database that takes writes all over its tables'
   expect(size).toBeGreaterThan(2e9);
   const ending = new AbortController();
   const load = (async () => {
-    const args = [...SERVER, '--no-vacuum', '--rate=20', '--time=3600'];
+    const args = [...SERVER, '--no-vacuum', '--rate=20', '--time=3600', 'postgres'];
     while (!ending.signal.aborted) {
       await execa('pgbench', args, { reject: false, cancelSignal: ending.signal });
       await client.untilWritten();
