@@ -249,12 +249,12 @@ describe('a held worker of an adopted cluster', () => {
     expect(stdout + stderr).toContain('from v1.34.4 through v1.35 and v1.36 to v1.37.3');
     expect(worker.read(UPGRADES_LOG)?.trim().split('\n')).toEqual([
       'kubeadm v1.35.4, kubelet v1.34.4',
-      'kubeadm v1.36.3, kubelet v1.35.4',
-      'kubeadm v1.37.3, kubelet v1.36.3',
+      'kubeadm v1.36.8, kubelet v1.35.4',
+      'kubeadm v1.37.3, kubelet v1.36.8',
     ]);
     worker.write(DEVICES, 'claims');
     expect(await quorate('upgrade --rollback --workers w1')).toBe('finished');
-    expect([worker.read('/usr/local/bin/kubelet'), worker.read(DEVICES)]).toEqual(['v1.36.3', 'claims']);
+    expect([worker.read('/usr/local/bin/kubelet'), worker.read(DEVICES)]).toEqual(['v1.36.8', 'claims']);
   });
 
   it('skips no version if up resumes a run that was killed on the way', async () => {
@@ -272,7 +272,7 @@ describe('a held worker of an adopted cluster', () => {
       .host('w1')
       .read(UPGRADES_LOG)
       ?.match(/(?<=kubeadm )[v\d.]+/g);
-    expect([...new Set(kubeadms)]).toEqual(['v1.35.4', 'v1.36.3', 'v1.37.3']);
+    expect([...new Set(kubeadms)]).toEqual(['v1.35.4', 'v1.36.8', 'v1.37.3']);
   });
 });
 

@@ -88,7 +88,7 @@ describe('the settings of quorate init', () => {
     ["from a module's file", outputsOf({})],
   ])('are in a first file %s', async (_, outputs) => {
     await importJson(outputs);
-    expect(settingsOf(spec())).toEqual(settingsOf(demoSpec({ driver: 'ssh' })));
+    expect(settingsOf(spec())).toEqual(settingsOf(demoSpec({ driver: 'ssh', kubernetesVersion: 'v1.36.8' })));
   });
 
   it.each([{ applicationFailover: 'default' }, { 'loadBalancer.nodeLocal': false }])(

@@ -96,7 +96,7 @@ case "$*" in *--download-only*) cp ${files.join(' ')} "$to" ;; esac`;
       stubDownload([makePackage(name, '1')]);
       const recording = recordingContext();
       const { components } = await makeRepository(recording, 'debian-12', [goArch()], [name]);
-      expect(JSON.stringify(recording.events)).toMatch(new RegExp(`rclone\\W+${name}`));
+      expect(JSON.stringify(recording.events)).toMatch(new RegExp(`rsync\\W+${name}`));
       expect(components.map((component) => component.name)).toEqual([name]);
     }
   });

@@ -80,7 +80,9 @@ async function plan(settings: HostSettings): Promise<readonly Step[]> {
 /** Returns the plan as text. */
 async function up(settings: HostSettings): Promise<string> {
   const steps = await plan(settings);
-  const text = JSON.stringify([steps, await Promise.all(steps.map((step) => step.explain?.(ctx, tools)))]);
+  // No plan shows the targets, and a saved plan has only their keyed digests.
+  const shown = steps.map(({ targets: _targets, ...step }) => step);
+  const text = JSON.stringify([shown, await Promise.all(steps.map((step) => step.explain?.(ctx, tools)))]);
   for (const step of steps) await step.run(ctx, tools);
   expect(await plan(settings)).toEqual([]);
   return text;

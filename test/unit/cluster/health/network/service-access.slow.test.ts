@@ -131,7 +131,6 @@ describe('the condition', () => {
     expect(resultOf(servicesUsable, spec, observedWith({ attempts: [], error: 'perl: not found' }))).toEqual({
       state: 'failed',
       detail: 'w1: cannot check: perl: not found',
-      problems: [{ text: 'w1: cannot check: perl: not found', machines: ['w1'] }],
     });
   });
 
