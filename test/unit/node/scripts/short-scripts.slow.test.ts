@@ -58,9 +58,16 @@ describe.skipIf(!canChroot())('short scripts', () => {
     ['register-again', [], 'restart kubelet\n'],
     ['run-in-shell', ['command', '-v', 'ctr'], '/fakes/ctr\n'],
     ['start-etcd', [], 'daemon-reload\nenable etcd\nstart --no-block etcd\n'],
-    ['stop-etcd', ['/absent'], 'disable --now etcd\n'],
   ])('%s %j prints %j', (name, args, expected, constants = {}) => {
     expect(output(name, args, constants)).toBe(expected);
+  });
+
+  it("stop-etcd disables quorate's etcd.service, and not the host's own", () => {
+    const unit = `${paths.UNITS_DIR}/etcd.service`;
+    host.put(unit, 'ExecStart=/usr/bin/etcd\n');
+    expect(output('stop-etcd', ['/absent'])).toBe('');
+    host.put(unit, `ExecStartPre=${paths.PREPARE_ETCD_PATH}\n`);
+    expect(output('stop-etcd', ['/absent'])).toBe('disable --now etcd\n');
   });
 
   it('reboot-once acts only in the boot that read-boot saw', () => {
