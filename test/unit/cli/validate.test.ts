@@ -43,6 +43,7 @@ const NO_FILES = [
   /\.(credentialsFor|allowedSources)\[\]$/,
   /\.snapshots\.(directory|schedule|s3\.region|s3\.profile)$/,
   /\.machines\[\]\.(address6|ssh\.host|ssh\.user|taints\[\]\.key)$/,
+  /\.dns\.(extraPlugins|extraServers|hosts\.\*\[\])$/,
   /\.waitFor\[\]\.(expr|labelSelector)$/,
   /\.(certSANs\[\]|dnsDomain|dns\.forward\.\*\[\]|services\.addresses\[\]|bgp\.peers\[\]\.address)$/,
 ];

@@ -27,7 +27,7 @@ describe('untested uses of coreutils', () => {
     ["[\n  'install',\n  '-m', mode,\n  '-g', group,\n]", 'install -g'],
     ['const SCRIPT = `cat > "$1"; sync -- "$1"`;', 'sync FILE'],
     ['exec timeout --kill-after=5 0 "$@"', 'timeout 0'],
-    ['ExecStart=-/usr/bin/sort -k 2 \\\n  -uz', 'sort -z'],
+    ['ExecStart=-/usr/bin/sort -k 2 \\\n  -uR', 'sort -R'],
     ["fix: 'run: make | sudo tee /log'", 'tee'],
     ['dd if=a oflag=direct', 'dd oflag=direct'],
   ])('are recognised: %s', (text, use) => {

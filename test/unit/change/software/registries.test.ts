@@ -101,7 +101,7 @@ it('shows what changes in a plan, and no login', async () => {
   const [step] = stepsFor(host, settings, { ...access, credentials: changed });
   const lines = (await step?.explain?.(silentContext(), tools))?.join('\n') ?? '';
   expect(lines).toContain("+ Authorization = 'Basic (hidden)'");
-  expect(lines).toContain('+ "auth": "(hidden)"');
+  expect(lines).toMatch(/\+ +"auth": "\(hidden\)"/);
   for (const secret of [...credentials.values(), ...changed.values()]) expect(lines).not.toContain(secret.slice(0, 12));
   host.remove();
 });
