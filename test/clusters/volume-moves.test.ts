@@ -186,7 +186,7 @@ it('finishes after a kill in each phase, also from another workstation', async (
     '"tree"',
     'has caught up',
     'is drained',
-    '"seal"',
+    '"hide"',
     '"last"',
     '"unchanged"',
     '"place"',

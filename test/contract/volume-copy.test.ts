@@ -35,13 +35,13 @@ function site(name: string): Site {
 
 const sh = async (cwd: string, script: string) => (await execa('bash', ['-ec', script], { cwd })).stdout;
 const staged = () => join(to.path, '../.quorate-deleted/arriving_pvc-1/copy');
-const sealed = () => join(from.path, '../.quorate-deleted/leaving_pvc-1/pvc-1_shop_db');
+const hidden = () => join(from.path, '../.quorate-deleted/leaving_pvc-1/pvc-1_shop_db');
 
 async function finish(copy: VolumeCopy): Promise<void> {
-  await onSite(ctx, from, 'seal', 'block');
+  await onSite(ctx, from, 'hide', 'block');
   await copy.lastRound(ctx, quietly);
   await onSite(ctx, to, 'place');
-  expect(await sh(to.path, FINGERPRINT)).toBe(await sh(sealed(), FINGERPRINT));
+  expect(await sh(to.path, FINGERPRINT)).toBe(await sh(hidden(), FINGERPRINT));
 }
 
 async function afterFirstRound(script: string): Promise<VolumeCopy> {
@@ -111,19 +111,19 @@ for line in sys.stdin: m[0:3] = line.encode()[0:3]; print(flush=True)`;
 it('reads only what has changed in the last round, and trusts no copy of an earlier run', async () => {
   const copy = await afterFirstRound('echo one > cold; echo one > hot');
   await sh(from.path, 'echo two > hot');
-  await onSite(ctx, from, 'seal', 'plain');
+  await onSite(ctx, from, 'hide', 'plain');
   await copy.lastRound(ctx, quietly);
   expect(await sh(staged(), 'tr "\\0" " " < ../files.changed')).toBe('./hot ');
-  await sh(staged(), `echo bad > cold; touch -r '${sealed()}/cold' cold`);
+  await sh(staged(), `echo bad > cold; touch -r '${hidden()}/cold' cold`);
   await finish(new VolumeCopy(from, to));
 });
 
 it('fails if something writes to the source during the last round, and gives the source back', async () => {
   const copy = await afterFirstRound('echo one > hot');
-  await onSite(ctx, from, 'seal', 'block');
-  meddle = async (argv) => void (argv.includes('unchanged') && (await sh(sealed(), 'echo two > hot')));
+  await onSite(ctx, from, 'hide', 'block');
+  meddle = async (argv) => void (argv.includes('unchanged') && (await sh(hidden(), 'echo two > hot')));
   await expect(copy.lastRound(ctx, quietly)).rejects.toThrow('something has written to');
-  for (const _ of [1, 2]) await onSite(ctx, from, 'unseal');
+  for (const _ of [1, 2]) await onSite(ctx, from, 'unhide');
   await onSite(ctx, to, 'discard');
   expect(await sh(root, 'find . -type f | xargs -d "\\n" cat')).toBe('two');
 });

@@ -79,7 +79,7 @@ async function moveOne(ctx: Context, tools: Toolbox, evacuation: Evacuation, pla
   const copied = planned.replacements === undefined ? await copy(ctx, tools, evacuation, planned) : undefined;
   const move = copied?.move ?? planned;
   try {
-    // Even if this write seems to fail, it may have been stored. So the source stays sealed.
+    // Even if this write seems to fail, it may have been stored. So the source stays hidden.
     await writeMove(await tools.kube(ctx), move);
     await switchVolumes(ctx, tools, move);
   } catch (error) {

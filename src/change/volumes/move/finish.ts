@@ -92,7 +92,7 @@ export async function reopenSource(ctx: Context, tools: Tools, move: Move): Prom
   for (const volume of move.volumes) {
     // The provisioner has found nothing to keep when the claim was deleted.
     const found = await unlessMissing((await tools.kube(ctx)).get('PersistentVolume', { name: volume.name }));
-    await onSite(ctx, sourceOf(tools.fleet, move, volume), found === undefined ? 'keep' : 'unseal');
+    await onSite(ctx, sourceOf(tools.fleet, move, volume), found === undefined ? 'keep' : 'unhide');
   }
 }
 

@@ -18,7 +18,7 @@ rename_to_path() {
 usage() { { du -sk -- "$1"; du -s --inodes -- "$1"; } 2> /dev/null | cut -f 1 | tr '\n' ' '; }
 
 case $action in
-  state) if [ "$data" = "$sealed" ]; then echo sealed; elif is_occupied; then echo present; else echo absent; fi ;;
+  state) if [ "$data" = "$hidden" ]; then echo hidden; elif is_occupied; then echo present; else echo absent; fi ;;
   # Prints its KiB and inodes.
   measure)
     is_directory "$data" || fail "$path is not a directory"
@@ -34,21 +34,21 @@ case $action in
     echo
     [ ! -d "$arriving" ] || usage "$arriving" ;;
   # block|plain. The kubelet would create a missing hostPath directory, so `block` leaves a file there.
-  seal)
+  hide)
     take_over "$leaving"
     if [ "$data" = "$path" ]; then
       is_directory "$path" || fail "$path is not a directory"
-      mv -T -- "$path" "$sealed"
+      mv -T -- "$path" "$hidden"
     fi
     if [ "$1" = block ] && ! is_occupied; then echo "$LOST_VOLUME_TEXT to this node: it moves to another." > "$path"; fi
-    if is_occupied; then fail "$path exists, and so does $sealed"; fi
+    if is_occupied; then fail "$path exists, and so does $hidden"; fi
     sync_directories "$leaving" "$store" "${path%/*}" ;;
   # A mount follows the rename, and shows the new path.
   users) if grep -qsF "/$KEPT_DIR_NAME/leaving_$volume/" /proc/[0-9]*/mountinfo; then echo mounted; fi ;;
-  unseal)
+  unhide)
     [ -d "$leaving" ] || exit 0
     take_over "$leaving"
-    if is_directory "$sealed"; then rename_to_path "$sealed"; fi
+    if is_directory "$hidden"; then rename_to_path "$hidden"; fi
     sync_directories "$leaving" "${path%/*}"
     delete_trees "$leaving" ;;
   place)
@@ -63,7 +63,7 @@ case $action in
   keep)
     [ -d "$leaving" ] || exit 0
     take_over "$leaving"
-    is_directory "$sealed" || { delete_trees "$leaving"; exit 0; }
+    is_directory "$hidden" || { delete_trees "$leaving"; exit 0; }
     rm -f "$leaving"/files.*
     [ -z "${1:-}" ] || echo "$1" > "$leaving/$MOVED_MARK_NAME"
     link=$KEPT_INDEX_DIR/$(echo "$store" | sha256sum | cut -c 1-32)

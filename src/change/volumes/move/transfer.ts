@@ -86,7 +86,7 @@ export class Transfer {
     const move = this.#move;
     const { source, target, volumes } = move;
     for (const one of volumes)
-      await onSite(ctx, sourceOf(fleet, move, one), 'seal', one.isCreatedIfMissing ? 'block' : 'plain');
+      await onSite(ctx, sourceOf(fleet, move, one), 'hide', one.isCreatedIfMissing ? 'block' : 'plain');
     const isFinal = (error: unknown) => error instanceof QuorateError && error.code === 'MACHINE_UNREACHABLE';
     const wait = {
       condition: `${source} has unmounted ${claimsText(volumes)}`,
@@ -96,7 +96,7 @@ export class Transfer {
     await waitFor(ctx, wait, async () => {
       const users = await Promise.all(volumes.map((one) => onSite(ctx, sourceOf(fleet, move, one), 'users')));
       if (users.every((one) => one === '')) return true;
-      // A pod that tolerates the cordon may have started again before the seal.
+      // A pod that tolerates the cordon may have started again before the rename.
       const kube = await this.#tools.kube(ctx);
       const pods = (await podsOnNode(kube, source)).filter((pod) => usesVolumes(volumes)(pod) && !hasEnded(pod));
       const refusals = await Promise.all(pods.map((pod) => evictPod(kube, pod)));

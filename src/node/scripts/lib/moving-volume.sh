@@ -9,9 +9,9 @@ locate() {
   store=${path%/*}/$KEPT_DIR_NAME
   leaving=$store/leaving_$volume
   arriving=$store/arriving_$volume
-  sealed=$leaving/${path##*/}
+  hidden=$leaving/${path##*/}
   data=$path
-  if is_directory "$sealed"; then data=$sealed; fi
+  if is_directory "$hidden"; then data=$hidden; fi
   [ ! -L "$store" ] || fail "$store is a symbolic link"
 }
 
