@@ -129,7 +129,11 @@ describe('a cluster of three control planes and two workers', () => {
   });
 
   it('takes a change through one control plane after the other', async () => {
-    const file = await variant((document) => document.setIn(['spec', 'certSANs'], ['api.example.org']));
+    const file = await variant((document) => {
+      document.setIn(['spec', 'certSANs'], ['api.example.org']);
+      // A new certificate alone restarts nothing.
+      document.setIn(['spec', 'scheduler'], { extraArgs: { v: '1' } });
+    });
     await underLoad('rolling-change', async () => void (await up(file)));
     for (const name of CONTROL_PLANES) expect(await servedNames(ADDRESSES[name])).toContain('DNS:api.example.org');
     const rolled = stepsOf(await lastRun(), 'roll');
