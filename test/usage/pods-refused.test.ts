@@ -33,7 +33,7 @@ it('a webhook whose service is gone', async () => {
   expect(await untilFailing('admission')).toBe(
     'webhook pods.policy.example.com does not answer: service "policy-engine" not found',
   );
-  const file = await variant((document) => document.setIn(['spec', 'certSANs'], ['refused.example.org']));
+  const file = await variant((document) => document.setIn(['spec', 'apiServer'], { extraArgs: { v: '1' } }));
   const { exitCode, stderr } = await quorate(['up', '--yes', '-f', file]);
   expect(exitCode).toBe(3);
   expect(stderr).toContain('error: webhook pods.policy.example.com does not answer');
