@@ -174,7 +174,7 @@ describe('a cluster of three control planes and two workers', () => {
     expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
   });
 
-  it("keeps a volume that cannot move after up --yes without its worker, until the worker's name is given", async () => {
+  it("removes the worker of a pinned pod only if its name is given, and then moves the pod's volume", async () => {
     const metadata = { name: 'keeper' };
     const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
     const command = ['sh', '-c', 'echo kept > /data/only-copy; sleep 3600'];
@@ -189,8 +189,8 @@ describe('a cluster of three control planes and two workers', () => {
       { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec: claim },
       { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
     );
-    const read = () => mustOnMachine('w2', `cat ${LOCAL_VOLUMES_DIR}/*_keeper/only-copy`);
-    await until('the pod has written its volume', read);
+    const read = (machine = 'w2') => mustOnMachine(machine, `cat ${LOCAL_VOLUMES_DIR}/*_keeper/only-copy`);
+    await until('the pod has written its volume', () => read());
     const file = await variant((document) => document.deleteIn(['spec', 'machines', 4]));
     const { exitCode, stdout, stderr } = await quorate(['up', '--yes', '-f', file, '-o', 'json']);
     const { hint, message }: QuorateError = JSON.parse(stdout || stderr).error;
@@ -198,7 +198,9 @@ describe('a cluster of three control planes and two workers', () => {
     expect(message).toContain("w1 does not match the pod's nodeSelector");
     expect(await read()).toContain('kept');
     const removal = await mustRun(['up', '--yes', '-f', file, '-o', 'json', '--confirm', 'w2']);
-    expect(JSON.parse(removal.stdout).volumes).toMatchObject([{ claim: 'default/keeper', data: 'deleted' }]);
+    // The drain has deleted the pod that tied the volume to w2.
+    expect(JSON.parse(removal.stdout).volumes).toMatchObject([{ claim: 'default/keeper', data: 'moved' }]);
+    expect(await read('w1')).toContain('kept');
   });
 
   it('is gone after down, and a second down has nothing to do', async () => {
