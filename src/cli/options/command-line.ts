@@ -24,7 +24,7 @@ export function withConfirmHint(
 const OF_THIS_CALL = /^(-y|--yes|--debug|--no-color|-[fo].+|--(file|cluster|output|timeout|confirm)=.*)$/;
 const WITH_A_VALUE = /^(-[fo]|--(file|cluster|output|timeout|confirm))$/;
 
-/** What the command does. Whoever continues it names their own cluster file, and confirms for themselves. */
+/** What the command does. The operator who continues it names their own cluster file, and confirms again. */
 export function resumingArguments(argv: readonly string[]): readonly string[] {
   return argv.filter(
     (word, at) => !OF_THIS_CALL.test(word) && !WITH_A_VALUE.test(word) && !WITH_A_VALUE.test(argv[at - 1] ?? ''),

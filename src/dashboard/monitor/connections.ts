@@ -38,7 +38,7 @@ const POLICIES_MS = 30_000;
 const READY_MS = 2_500;
 const MAX_SHOWN = 40;
 
-/** Starts anew when the fleet changes. `latest` is null while the cluster records nothing. */
+/** Restarts when the fleet changes. `latest` is null while the cluster records nothing. */
 export function followConnections(ctx: Context, fleet: () => Fleet): { latest(): Connections | null; close(): void } {
   let known: Fleet | undefined;
   let watch: ConnectionWatch | undefined;

@@ -1,4 +1,4 @@
-// Parses a message of Kubernetes for the object that refuses a request or is missing, whoever sent the request. Pure.
+// Parses a message of Kubernetes for the object that refuses a request or is missing, for any client. Pure.
 
 import { blockerIn } from '../../cluster/admission/admission.ts';
 

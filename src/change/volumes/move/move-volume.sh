@@ -24,7 +24,7 @@ case $action in
     is_directory "$data" || fail "$path is not a directory"
     can_delete "$data"
     usage "$data" ;;
-  # Prints the disk's KiB and inodes, each in all and free; the KiB of the kubelet's disks; the usage of an earlier copy.
+  # Prints the disk's total and free KiB and inodes; the KiB of the kubelet's disks; the usage of an earlier copy.
   room)
     if is_occupied; then fail "$path exists"; fi
     disk=$store

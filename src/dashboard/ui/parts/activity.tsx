@@ -21,7 +21,7 @@ export function ActivityLog({ activity }: { readonly activity: readonly Activity
   }, [isEmpty]);
   if (isEmpty) return null;
   const onScroll = () => {
-    // Lines that wrap anew move the content too, and that is not the reader's doing.
+    // A change of line wrapping moves the content too, although the reader has not scrolled.
     if (sizeNow() !== size.current) return follow();
     const { scrollTop = 0, clientHeight = 0, scrollHeight = 0 } = log.current ?? {};
     isAtEnd.current = scrollTop + clientHeight > scrollHeight - 20;
