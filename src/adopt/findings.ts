@@ -238,7 +238,7 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<AdoptionFi
 /** The diagnosis has those that are down, and learners. */
 function* oddMembers(survey: Survey, spec: ClusterSpec, voting: readonly ObservedMember[]): Iterable<AdoptionFinding> {
   const { members = [], machines } = survey;
-  const update = 'etcdctl member update, and the same address in its manifest';
+  const update = "put its machine's address into the peer URLs of its manifest; then, at level manage: quorate up";
   const lacking = planesOf(survey).filter((plane) => !members.some((member) => hostOf(survey, member) === plane));
   for (const member of voting) {
     const [address, name] = [peerAddress(member), member.name || member.id];

@@ -2,6 +2,7 @@
 
 import { awaitReloaded } from '../change/certificates/await-certificates.ts';
 import type { ChangePlan } from '../change/engine/change-cluster.ts';
+import { signalProgram } from '../change/machine/processes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/plan/step.ts';
 import type { Toolbox } from '../change/plan/toolbox.ts';
 import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';
@@ -195,10 +196,7 @@ async function renew(ctx: Context, tools: Toolbox, observed: Observation, renewa
   const wasBroken = leaves.some(({ kind, days }) => kind === 'pair' && days < 0);
   const server = layout.components['kube-apiserver']?.pid;
   // The certificate with which an API server calls itself is made at its start, and is as old as the others.
-  if (wasBroken && server !== undefined)
-    await remote.exec(ctx, ['pkill', '-TERM', '-x', 'kube-apiserver', '--ns', '1', '--nslist', 'net'], {
-      allowFailure: true,
-    });
+  if (wasBroken && server !== undefined) await signalProgram(ctx, remote, 'TERM', 'kube-apiserver');
   // A new kubelet also forgets its back-off for components that have failed. Pods keep running.
   if (hasKubelet || (wasBroken && layout.node !== undefined))
     await remote.exec(ctx, ['systemctl', 'restart', 'kubelet.service']);

@@ -8,22 +8,23 @@ set -u
 . lib/etcd-sandbox.sh
 . lib/set-data-aside.sh
 . lib/stand-ins.sh
+. lib/stop-program.sh
 
 end_stand_ins >/dev/null 2>&1
 systemctl stop kubelet 2>/dev/null
-systemctl disable --now etcd 2>/dev/null
+! has_etcd_unit || systemctl disable --now etcd 2>/dev/null
 for pod in etcd kube-apiserver kube-controller-manager kube-scheduler; do
   rm -f "/etc/kubernetes/manifests/$pod.yaml"
 done
 programs='kube-apiserver kube-controller kube-scheduler etcd'
-for program in $programs; do pkill -TERM -x "$program" 2>/dev/null; done
+for program in $programs; do signal_program TERM "$program"; done
 waited=0
 while [ $waited -lt $((30 * TIME_FACTOR)) ]; do
   left=
-  for program in $programs; do pgrep -x "$program" >/dev/null && left="$left $program"; done
+  for program in $programs; do pids=$(own_pids "$program") && [ -z "$pids" ] || left="$left $program"; done
   [ -n "$left" ] || break
   # The API server serves for some seconds after SIGTERM, but nothing needs it here.
-  [ $waited -lt 4 ] || for program in $left; do pkill -KILL -x "$program" 2>/dev/null; done
+  [ $waited -lt 4 ] || for program in $left; do signal_program KILL "$program"; done
   sleep 0.5
   waited=$((waited + 1))
 done

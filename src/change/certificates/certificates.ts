@@ -19,6 +19,7 @@ import { certificatesToIssue } from '../../pki/problems.ts';
 import { NEEDS_RESTART_TO_RELOAD } from '../../pki/serving.ts';
 import { heldPathsOf, machinesWithSharedPki, sharedFiles, sharedPathsOf } from '../../pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { signalProgram } from '../machine/processes.ts';
 import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { awaitReloaded } from './await-certificates.ts';
@@ -192,7 +193,6 @@ export async function issueLeafCertificates(
   }
   for (const [program, path] of Object.entries(NEEDS_RESTART_TO_RELOAD)) {
     if (!files.some((file) => file.path === path)) continue;
-    // On a new control plane these components do not run yet.
-    await remote.exec(ctx, ['pkill', '-TERM', '-f', `^${program} `], { allowFailure: true });
+    await signalProgram(ctx, remote, 'TERM', program);
   }
 }

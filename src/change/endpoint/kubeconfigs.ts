@@ -1,4 +1,5 @@
 // Points the kubeconfigs on machines away from old addresses.
+
 import { addressOfUrl } from '../../cluster/addons/api-users.ts';
 import { readNodeHeartbeat } from '../../cluster/observe/read-kube.ts';
 import type { Observed } from '../../cluster/observed.ts';
@@ -11,6 +12,7 @@ import { renderScript } from '../../node/scripts/script.ts';
 import { NODE_BALANCER } from '../../spec/network/node-api.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { checkConnected } from '../load-balancers/api-connections.ts';
+import { signalProgram } from '../machine/processes.ts';
 import type { Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import {
@@ -93,7 +95,7 @@ async function moveReader(
   const restart = () =>
     reader === 'kubelet'
       ? machine.exec(ctx, ['systemctl', 'restart', unit])
-      : machine.exec(ctx, ['pkill', '-TERM', '-f', `^${reader} `], { allowFailure: true });
+      : signalProgram(ctx, machine, 'TERM', reader);
   await markPending(ctx, machine, reader, movingFrom);
   await setServer(ctx, machine, path, url, to);
   const read =

@@ -1,10 +1,10 @@
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { libraryCall } from '../../node/scripts/script.ts';
+import { libraryCall, renderScript } from '../../node/scripts/script.ts';
 import { SHUTDOWN_DELAY_FLAG } from '../../spec/network/balancer-timing.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
-import script from './running-api-server.sh';
+import runningScript from './running-api-server.sh';
 
 const PIDS_SCRIPT = libraryCall('own-processes', 'own_pids');
 
@@ -16,6 +16,18 @@ export async function findPids(ctx: Context, host: Machine, program: string): Pr
 
 export async function isRunning(ctx: Context, host: Machine, program: string): Promise<boolean> {
   return (await findPids(ctx, host, program)) !== '';
+}
+
+const SIGNAL_SCRIPT = libraryCall('stop-program', 'signal_program');
+
+/** Does not wait, and does nothing if the program does not run. */
+export async function signalProgram(
+  ctx: Context,
+  host: Machine,
+  signal: 'TERM' | 'KILL',
+  program: string,
+): Promise<void> {
+  await host.exec(ctx, ['sh', '-c', SIGNAL_SCRIPT, 'signal-program', signal, program]);
 }
 
 const STOP_SCRIPT = libraryCall('stop-program', 'stop_program');
@@ -34,8 +46,10 @@ export interface RunningApiServer {
   readonly delaySeconds: number;
 }
 
+const RUNNING_SCRIPT = renderScript(runningScript);
+
 export async function runningApiServer(ctx: Context, host: Machine): Promise<RunningApiServer | undefined> {
-  const { stdout } = await host.exec(ctx, ['sh', '-c', script, 'running-api-server', SHUTDOWN_DELAY_FLAG]);
+  const { stdout } = await host.exec(ctx, ['sh', '-c', RUNNING_SCRIPT, 'running-api-server', SHUTDOWN_DELAY_FLAG]);
   const [, pid, delay] = /^(\d+) (\S*)$/m.exec(stdout) ?? [];
   return pid === undefined ? undefined : { pid, delaySeconds: Math.ceil((durationMs(delay) ?? 0) / 1000) };
 }
@@ -60,8 +74,7 @@ export async function awaitStopped(ctx: Context, remote: Machine, program: strin
 export async function killProgram(ctx: Context, remote: Machine, program: string): Promise<void> {
   const condition = `${program} on ${remote.name} is gone`;
   await waitFor(ctx, { condition, deadlineMs: stopDeadlineMs(), intervalMs: 200 }, async () => {
-    const argv = ['pkill', '-KILL', '-x', program.slice(0, 15), '--ns', '1', '--nslist', 'net'];
-    await remote.exec(ctx, argv, { allowFailure: true });
+    await signalProgram(ctx, remote, 'KILL', program);
     return (await findPids(ctx, remote, program)) === '' ? true : 'the process is still running';
   });
 }

@@ -1,4 +1,5 @@
 // Registers a node again whose object was deleted while its machine runs.
+
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { named, readNodes } from '../../cluster/observe/read-kube.ts';
@@ -13,6 +14,7 @@ import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
+import { signalProgram } from './processes.ts';
 import registerAgainScript from './register-again.sh';
 
 /** Registering takes seconds, on a busy host a minute. All nodes of a new cluster register at once. */
@@ -51,7 +53,7 @@ async function register(ctx: Context, tools: Toolbox, name: string): Promise<voi
   const restart = ['sh', '-c', registerAgainScript, 'register', ...(agent ? [agent.conflist] : [])];
   await machine.exec(ctx, restart, { timeoutMs: 60_000 });
   await awaitNode(ctx, tools, name);
-  if (agent !== undefined) await machine.exec(ctx, ['pkill', '-TERM', '-x', agent.process], { allowFailure: true });
+  if (agent !== undefined) await signalProgram(ctx, machine, 'TERM', agent.process);
   const kube = await tools.kube(ctx);
   for (const pod of await strandedPods(kube, name)) await deletePod(kube, pod);
 }

@@ -11,7 +11,7 @@ for unit in $1; do
 done
 for program in $2; do
   # Only etcd has data. An API server would wait for its clients.
-  [ "$program" = etcd ] || pkill -KILL -x "$program" --ns 1 --nslist net || true
+  [ "$program" = etcd ] || signal_program KILL "$program"
   stop_program "$program" 0
-  if pgrep -x "$program" --ns 1 --nslist net; then echo "$program is still running" >&2; exit 1; fi
+  if [ -n "$(own_pids "$program")" ]; then echo "$program is still running" >&2; exit 1; fi
 done

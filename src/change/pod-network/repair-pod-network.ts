@@ -9,6 +9,7 @@ import { waitFor } from '../../core/time/wait.ts';
 import { CONFLIST_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
+import { findPids, signalProgram } from '../machine/processes.ts';
 import type { Phase, Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import releaseAddresses from './release-addresses.sh';
@@ -61,16 +62,13 @@ async function restartFlannel(ctx: Context, tools: Toolbox, name: string, subnet
   const stranded = await podsOutside(kube, name, subnet);
   if (stranded.length > 0) await machine.exec(ctx, ['rm', '-f', CONFLIST_PATH]);
   for (const pod of stranded) await deletePod(kube, pod);
-  const flanneld = async (program: 'pgrep' | 'pkill') =>
-    (await machine.exec(ctx, [program, '-x', '--ns', '1', '--nslist', 'net', 'flanneld'], { allowFailure: true }))
-      .stdout;
-  const former = await flanneld('pgrep');
-  await flanneld('pkill');
+  const former = await findPids(ctx, machine, 'flanneld');
+  await signalProgram(ctx, machine, 'TERM', 'flanneld');
   await waitFor(
     ctx,
     { condition: `pods on ${name} get addresses from ${subnet}`, deadlineMs: 330_000, intervalMs: 1_000 },
     async () => {
-      if (['', former].includes(await flanneld('pgrep'))) return 'flannel has not started again';
+      if (['', former].includes(await findPids(ctx, machine, 'flanneld'))) return 'flannel has not started again';
       const conflist = Buffer.from((await machine.readFile(ctx, CONFLIST_PATH)) ?? '').toString();
       return conflist.includes(`"${subnet}"`) || 'flannel has not written its lease';
     },

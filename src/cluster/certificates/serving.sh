@@ -4,6 +4,7 @@
 # etcd presents its certificate before it asks for the client's, so none is needed.
 set -u
 . lib/delete.sh
+. lib/own-processes.sh
 dir=$(mktemp -d) || exit 1
 trap 'delete_trees "$dir"' EXIT
 ask() {
@@ -26,7 +27,7 @@ done
 
 now=$(date +%s)
 echo "$READ_AT_START" | while read -r program path; do
-  for pid in $(pgrep -f "^$program "); do
+  for pid in $(own_pids "$program"); do
     age=$(ps -o etimes= -p "$pid") || continue
     # ps reports whole seconds only.
     [ $((now - age + 1)) -ge "$(stat -c %Y "$path" 2>/dev/null || echo 0)" ] && state=fresh || state=stale

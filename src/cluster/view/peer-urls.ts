@@ -41,8 +41,9 @@ export function isCorrectedByUp(spec: ClusterSpec, wrong: WrongPeerUrl): wrong i
 
 const withHost = (url: string, host: string): string => url.replace(/\/\/.*:/, `//${host}:`);
 
-/** Only if all working members use their address of cluster.yaml, with the same scheme and port. */
+/** Only if all other working members use their address of cluster.yaml, with the same scheme and port. */
 function urlLikeOthers(members: readonly MemberView[], odd: MemberView, { address }: MachineSpec): string | undefined {
+  if (members.length === 1) return withHost(odd.peerURLs[0] ?? '', address);
   const urls = members
     .filter(({ id, isUp }) => isUp && id !== odd.id)
     .map(({ peerURLs: [url = ''], machine }) =>

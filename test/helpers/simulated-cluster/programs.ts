@@ -155,7 +155,7 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     const { pid } = host.state.processes[host.programNamed(args.at(-1) ?? '') ?? ''] ?? {};
     return pid === undefined ? { exitCode: 1 } : `${pid}\n`;
   },
-  pkill: ({ host, args }) => host.kill(args[args.indexOf('-x') + 1] ?? ''),
+  'signal-program': ({ host, args: [, program = ''] }) => void host.kill(program.slice(0, 15)),
   kill: ({ host }) => host.kill('kube-apiserver'),
   'stop-program': ({ host, args: [program = ''] }) => {
     const wasRunning = host.programNamed(program) !== undefined;

@@ -25,7 +25,8 @@ function surgeryIn(text: string): readonly string[] {
 }
 
 /** The code that only reads and advises, whole. Of other code, the lines that name a command for a person. */
-const ADVISING = /^src\/(diagnosis|doctor|cluster\/(advice|findings|health|status|view)|core\/error-codes|dashboard)/;
+const ADVISING =
+  /^src\/(diagnosis|doctor|adopt\/[\w-]*findings|cluster\/(advice|findings|health|status|view)|core\/error-codes|dashboard)/;
 const FOR_A_PERSON = /machine exec|onMachines?\(|\b(hint|fix)\b|`[^`]*\bthen\b/;
 
 function printedBy({ path, text }: { readonly path: string; readonly text: string }): string {

@@ -27,7 +27,8 @@ limit() {
 }
 
 why_not() {
-  pid=$(pgrep -o -x etcd) || exit 0
+  pid=$(own_pids etcd | head -n 1)
+  [ -n "$pid" ] || exit 0
   if [ ! -w "$(v1_file "$pid")" ] && [ ! -w "$(v2_file "$pid")" ]; then
     echo "no cgroup controller can limit writes (blkio in v1, io in v2)"
     exit 0

@@ -1,4 +1,6 @@
 # shellcheck disable=SC2154 # lib/renew.sh sets $kubernetes
+. lib/own-processes.sh
+
 PATH=/usr/local/sbin:/usr/local/bin:$PATH
 pki=$kubernetes/pki
 
@@ -19,7 +21,7 @@ kubeadm_configuration() {
   printf '%s\n' 'apiVersion: kubeadm.k8s.io/v1beta4' 'kind: ClusterConfiguration' \
     "kubernetesVersion: $(kubeadm version -o short)" 'encryptionAlgorithm: ECDSA-P256'
 }
-processes_of() { pgrep -f "^$1 "; }
+processes_of() { own_pids "$1" | grep .; }
 # `quorate certs renew` can issue every certificate again, so no copies are kept.
 before_replacing() { :; }
 roll_back() { :; }

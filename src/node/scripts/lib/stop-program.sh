@@ -1,5 +1,10 @@
 . lib/own-processes.sh
 
+# signal_program SIGNAL NAME: does not wait.
+signal_program() {
+  for signalled in $(own_pids "$2"); do kill "-$1" "$signalled" 2>/dev/null || true; done
+}
+
 # stop_program NAME SECONDS: sends SIGTERM, and SIGKILL after a timeout plus SECONDS. Prints `stopped` once the
 # processes have exited, and nothing if none ran. It ignores a successor that the kubelet starts meanwhile.
 stop_program() {

@@ -156,7 +156,10 @@ describe('a node that was deleted', () => {
     const pods = 'default/web-1, default/dns-1, default/agent-1';
     expect(await step.explain?.(ctx, box)).toEqual([`replaces pods that lost their addresses with the node: ${pods}`]);
     await step.run(ctx, { ...box, fleet });
-    expect(commands).toEqual([expect.stringContaining('systemctl restart kubelet'), 'pkill -TERM -x flanneld']);
+    expect(commands).toEqual([
+      expect.stringContaining('systemctl restart kubelet'),
+      expect.stringMatching(/signal-program TERM flanneld$/),
+    ]);
     const deleted = api?.requests.flatMap(({ method, path }) => (method === 'DELETE' ? [path.split('/').at(-1)] : []));
     expect(deleted).toEqual(['web-1', 'dns-1', 'agent-1']);
   });

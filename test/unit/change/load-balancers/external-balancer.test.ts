@@ -115,7 +115,7 @@ describe('the removal of an API server', () => {
     const { tools, log } = toolsFor(slow, () => (Date.now() < endMs ? '7 200s' : ''), failed);
     await stopApi(ctx, tools, 'cp1', 'aside');
     expect(Date.now()).toBeGreaterThanOrEqual(endMs);
-    expect(log.filter((line) => line.includes('pkill'))).toEqual([]);
+    expect(log.filter((line) => line.includes('signal-program'))).toEqual([]);
   });
 });
 

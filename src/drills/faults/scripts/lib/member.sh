@@ -1,4 +1,5 @@
 # Stops and starts an etcd member through the kubelet.
+. lib/stop-program.sh
 
 # The member counts as stopped after a second without processes.
 stop_member() {
@@ -18,5 +19,5 @@ stop_member() {
 start_member() {
   if [ ! -e "$FAULT_DIR/etcd.yaml" ] || [ -e "$ETCD_MANIFEST" ]; then return 0; fi
   mv "$FAULT_DIR/etcd.yaml" "$ETCD_MANIFEST"
-  pkill -KILL -x kube-apiserver || true
+  signal_program KILL kube-apiserver
 }
