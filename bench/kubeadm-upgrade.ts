@@ -2,7 +2,7 @@
 import { requiredArtifacts } from '../src/artifacts/catalog.ts';
 import { componentVersions } from '../src/artifacts/components.ts';
 import { pullArtifacts } from '../src/artifacts/pull.ts';
-import { withoutBalancerTraffic } from '../src/change/load-balancers/balancer-rotation.ts';
+import { returnToBalancers, takeOutOfBalancers } from '../src/change/load-balancers/balancer-rotation.ts';
 import { runningApiServer } from '../src/change/machine/processes.ts';
 import type { Context } from '../src/core/context.ts';
 import { sleep, waitFor } from '../src/core/time/wait.ts';
@@ -86,8 +86,16 @@ async function stopApiServer(ctx: Context, fleet: Fleet, name: string): Promise<
 }
 
 /** Drains an API server in HAProxy. The stock configuration has no admin socket, so nothing happens there. */
-function outOfRotation(ctx: Context, fleet: Fleet, machine: MachineSpec, work: () => Promise<void>): Promise<void> {
-  return machine.role === 'control-plane' ? withoutBalancerTraffic(ctx, { fleet }, machine.name, work) : work();
+async function outOfRotation(
+  ctx: Context,
+  fleet: Fleet,
+  machine: MachineSpec,
+  work: () => Promise<void>,
+): Promise<void> {
+  if (machine.role !== 'control-plane') return work();
+  await takeOutOfBalancers(ctx, { fleet }, machine.name);
+  await work();
+  await returnToBalancers(ctx, { fleet }, machine.name);
 }
 
 async function whileDrained(ctx: Context, fleet: Fleet, name: string, work: () => Promise<void>): Promise<void> {

@@ -23,21 +23,6 @@ const MACHINES_AT_ONCE = 32;
 
 type Tools = Pick<Toolbox, 'fleet'>;
 
-/** For work that slows an API server down, but does not restart it. */
-export async function withoutBalancerTraffic<T>(
-  ctx: Context,
-  tools: Tools,
-  machine: string,
-  work: () => Promise<T>,
-): Promise<T> {
-  await takeOutOfBalancers(ctx, tools, machine);
-  try {
-    return await work();
-  } finally {
-    if (!ctx.signal.aborted) await returnToBalancers(ctx, tools, machine);
-  }
-}
-
 export async function takeOutOfBalancers(ctx: Context, tools: Tools, machine: string): Promise<void> {
   await tellBalancers(ctx, tools, machine, OUT);
 }

@@ -1,4 +1,4 @@
-// Keeps etcd's database small: compaction, defragmentation, and clearing the NOSPACE alarm.
+// Keeps etcd's database small: compaction, and clearing the NOSPACE alarm.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
@@ -10,11 +10,6 @@ const TIMEOUT = { timeoutMs: 20_000 };
 
 /** Written and deleted to test writes. Kubernetes uses only keys under /registry. */
 const WRITE_CHECK_KEY = '/quorate/write-check';
-
-/** Defragments the machine's member, which serves no requests meanwhile. Throws COMMAND_FAILED. */
-export async function defragment(ctx: Context, machine: Machine): Promise<void> {
-  await machine.exec(ctx, etcdctl(LARGE_REQUEST_FLAG, 'defrag'), LARGE_REQUEST_OPTIONS);
-}
 
 /**
  * Compacts all revisions before `revision`, and waits until their space is free. Returns false if they were already

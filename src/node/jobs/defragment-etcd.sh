@@ -2,16 +2,19 @@
 # Written by quorate. Frees the unused space in etcd's files. Each machine with a member starts it at the same time,
 # and the leader's machine does the work for all: one member after the other, its own last. A retry does the work
 # wherever the leader is by then. Exits with 75 if it is postponed.
+# `quorate etcd defrag` passes the name of this machine's member, to defragment only that one.
 set -u
 . lib/lock.sh
 . lib/defragment-member.sh
 # voters: id, name and URL of each member that votes.
 voters() { ask $own member list | awk -F ', ' '$6 == "false" { sub(/,.*/, "", $5); print $1, $3, $5 }'; }
+# number NAME: from $json, which leaves out zeros. An adopted host without timers may lack jq.
+number() { echo "$json" | sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" | grep . || echo 0; }
 # status URL: leader, follower or lost, then the file's size, the bytes in use, and the last applied entry.
 status() {
-  ask "$1" endpoint status -w json 2>/dev/null | jq -r '.[0].Status // {} |
-    (if (.leader // 0) == 0 then "lost" elif .leader == .header.member_id then "leader" else "follower" end)
-    + " \(.dbSize // 0) \(.dbSizeInUse // 0) \(.raftAppliedIndex // 0)"'
+  json=$(ask "$1" endpoint status -w json 2>/dev/null)
+  case $(number leader) in 0) state=lost ;; "$(number member_id)") state=leader ;; *) state=follower ;; esac
+  echo "$state $(number dbSize) $(number dbSizeInUse) $(number raftAppliedIndex)"
 }
 stop() {
   echo "$1"
@@ -47,26 +50,49 @@ EOT
   [ "$role" != lost ] && [ "$applied" -ge "$2" ]
 }
 
-# defragment ID NAME URL: returns once the member is as good as the others again.
+# centiseconds: since the boot.
+centiseconds() { sed 's/ .*//; s/\.//; s/^0*//' /proc/uptime; }
+
+# last_of ROLE: id, name and URL of the last voter with that role.
+last_of() {
+  voters | while read -r id name url; do
+    case $(status "$url") in "$1"*) echo "$id $name $url" ;; esac
+  done | tail -n 1
+}
+
+# defragment NAME URL: returns once the member is as good as the others again.
 defragment() {
-  # With fewer than three members, waiting does not help.
-  can_spare "$1" || stop "$2 is not defragmented: without it, etcd would have no quorum" $((total < 3 ? 0 : 75))
-  before=$size
-  ask "$3" defrag --command-timeout="${DEFRAG_DEADLINE_S}s" >/dev/null || stop "$2 could not be defragmented" 1
+  read -r role before _ <<EOT
+$(status "$2")
+EOT
+  # The leader hands over first: while it is busy, all writes would wait for an election.
+  if [ "$role" = leader ] && heir=$(last_of follower) && [ -n "$heir" ]; then
+    ask "$2" move-leader "${heir%% *}" >/dev/null || stop "the leader could not transfer leadership" 1
+  fi
+  began=$(centiseconds)
+  ask "$2" defrag --command-timeout="${DEFRAG_DEADLINE_S}s" >/dev/null || stop "$1 could not be defragmented" 1
+  paused_ms=$((($(centiseconds) - began) * 10))
+  leading=$(last_of leader)
   read -r _ _ _ goal <<EOT
-$(status "$leader_url")
+$(status "${leading##* }")
 EOT
   tries=0
-  until has_caught_up "$3" "$goal"; do
+  until has_caught_up "$2" "$goal"; do
     tries=$((tries + 1))
-    [ $tries -lt "$DEFRAG_DEADLINE_S" ] || stop "$2 does not catch up with the leader" 1
+    [ $tries -lt "$DEFRAG_DEADLINE_S" ] || stop "$1 does not catch up with the leader" 1
     sleep 1
   done
   read -r _ after _ <<EOT
-$(status "$3")
+$(status "$2")
 EOT
-  echo "$2: $((before / 1048576)) MiB before, $((after / 1048576)) MiB now"
+  echo "$1: $((before / 1048576)) MiB before, $((after / 1048576)) MiB now"
 }
+
+# The command holds the lock, and has asked the quorum gate.
+if [ $# -gt 0 ]; then
+  defragment "$1" $own >&2
+  stop $paused_ms
+fi
 
 case $(status $own) in
   leader*) ;;
@@ -91,27 +117,20 @@ trap 'exit 1' HUP INT TERM
 alarms=$(ask $own alarm list) || stop "etcd does not answer" 1
 [ -z "$alarms" ] || stop "etcd has raised an alarm, see quorate etcd status: $alarms" 1
 
-members=$(voters)
-leader=$(echo "$members" | while read -r id name url; do
-  case $(status "$url") in leader*) echo "$id $name $url"; break ;; esac
-done)
-[ -n "$leader" ] || stop "postponed: the etcd leader does not respond" 75
-heir='' leader_url=${leader##* }
-while read -r id name url; do
-  case $(status "$url") in
-    follower*)
-      heir=$id
-      ! is_worth_it "$url" || defragment "$id" "$name" "$url"
-      ;;
-  esac
-done <<EOT
-$members
-EOT
+# defragment_if_due ID NAME URL
+defragment_if_due() {
+  is_worth_it "$3" || return 0
+  # With fewer than three members, waiting does not help.
+  can_spare "$1" || stop "$2 is not defragmented: without it, etcd would have no quorum" $((total < 3 ? 0 : 75))
+  defragment "$2" "$3"
+}
 
-# The leader hands over first: an election would stop all writes for a second.
-if [ -n "$heir" ] && is_worth_it "$leader_url"; then
-  ask "$leader_url" move-leader "$heir" >/dev/null || stop "the leader could not transfer leadership" 1
-  leader_url=$(echo "$members" | awk -v id="$heir" '$1 == id { print $3 }')
-  # shellcheck disable=SC2086 # three words
-  defragment $leader
-fi
+leader=$(last_of leader)
+[ -n "$leader" ] || stop "postponed: the etcd leader does not respond" 75
+while read -r id name url; do
+  case $(status "$url") in follower*) defragment_if_due "$id" "$name" "$url" ;; esac
+done <<EOT
+$(voters)
+EOT
+# shellcheck disable=SC2086 # three words
+defragment_if_due $leader

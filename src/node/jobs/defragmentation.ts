@@ -1,5 +1,6 @@
 // Weekly defragmentation frees the space of deleted keys in etcd's database. `quorate etcd defrag` runs it now.
 
+import type { ClusterSpec } from '../../spec/types.ts';
 import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { jobCommands } from '../facts/jobs.ts';
@@ -30,23 +31,19 @@ export const defragmentation: Component = {
   about: `Once a week, frees the unused space of etcd members whose file is larger than ${DEFRAG_MIN_BYTES / 1024 ** 2} MiB and more than ${DEFRAG_MIN_PERCENT} % unused.`,
   runsOn: PLACEMENTS.members,
   files: [
-    scriptFile(SCRIPT_PATH, ({ spec }) =>
-      renderScript(
-        script,
-        {
-          DEFRAG_MIN_BYTES,
-          DEFRAG_MIN_PERCENT,
-          DEFRAG_DEADLINE_S: scaleTimeoutFor(spec, DEADLINE_S),
-        },
-        nodeBackend(spec).library,
-      ),
-    ),
+    scriptFile(SCRIPT_PATH, ({ spec }) => defragmentScript(spec)),
     textFile(unitPath('quorate-defragment-etcd.service'), service),
     textFile(unitPath(TIMER), timer),
   ],
   units: [TIMER],
   change: 'rolled',
 };
+
+/** The timer and `quorate etcd defrag` both run it. */
+export function defragmentScript(spec: ClusterSpec): string {
+  const constants = { DEFRAG_MIN_BYTES, DEFRAG_MIN_PERCENT, DEFRAG_DEADLINE_S: scaleTimeoutFor(spec, DEADLINE_S) };
+  return renderScript(script, constants, nodeBackend(spec).library);
+}
 
 function service({ spec }: NodeInput): string {
   return `[Unit]

@@ -20,7 +20,7 @@ import {
 export const command: CommandDefinition = {
   kind: 'EtcdDefrag',
   description:
-    "Rewrites each member's database file if it is larger than 100 MiB and more than 45 % unused; --force rewrites all files. Members are defragmented one at a time, the leader last, and only while etcd keeps its quorum. A member does not respond while its file is rewritten, which takes about ten seconds per gigabyte; its API server gets no new connections during that time.",
+    "Rewrites each member's database file if it is larger than 100 MiB and more than 45 % unused; --force rewrites all files. Members are defragmented one at a time, the leader last, and only while etcd keeps its quorum. A member does not respond while its file is rewritten, which takes about ten seconds per gigabyte. If that takes more than a few seconds, HAProxy moves the clients of its API server to the others.",
   examples: [
     ['quorate etcd defrag', 'members that have much unused space'],
     ['quorate etcd defrag --force --yes', 'every member, without asking'],

@@ -49,13 +49,16 @@ function member(name: string, size = 400 * MIB, used = 100 * MIB): void {
 const stop = (name: string) => writeFileSync(join(dir, name, 'down'), '');
 
 /** What was done, in order, and what it said. */
-function run(env: NodeJS.ProcessEnv = {}): {
+function run(
+  env: NodeJS.ProcessEnv = {},
+  args: readonly string[] = [],
+): {
   readonly done: readonly string[];
   readonly said: string;
   readonly status: number | null;
 } {
   const text = SCRIPT.replace('PATH=/usr/local/sbin:/usr/local/bin', `PATH=${dir}/bin`).replaceAll('/run/quorate', dir);
-  const { stdout, stderr, status } = spawnSync('sh', ['-c', text], {
+  const { stdout, stderr, status } = spawnSync('sh', ['-c', text, 'defragment-etcd', ...args], {
     encoding: 'utf8',
     env: { ...process.env, ROOT: dir, ...env },
   });
@@ -137,5 +140,30 @@ describe('the weekly defragmentation', () => {
   it('does not touch a cluster with an alarm', () => {
     writeFileSync(join(dir, 'alarms'), 'memberID:161 alarm:CORRUPT\n');
     expect(run()).toMatchObject({ done: [], status: 1 });
+  });
+});
+
+describe('the defragmentation of one member by the command', () => {
+  const runOwn = () => {
+    writeFileSync(join(dir, 'operator.lock'), 'the command\n{}\n');
+    return run({}, ['cp1']);
+  };
+
+  it('hands leadership over first, ignores the size and a NOSPACE alarm, and prints the length of the pause', () => {
+    member('a1', MIB, MIB);
+    writeFileSync(join(dir, 'alarms'), 'memberID:161 alarm:NOSPACE\n');
+    const said = expect.stringMatching(/^\d+\ncp1: 1 MiB before, 1 MiB now\n$/);
+    expect(runOwn()).toEqual({ done: ['move-leader a3', 'defrag a1'], said, status: 0 });
+    expect(readFileSync(join(dir, 'operator.lock'), 'utf8')).toContain('the command');
+  });
+
+  it('also takes the only member', () => {
+    for (const name of ['a2', 'a3']) rmSync(join(dir, name), { recursive: true });
+    expect(runOwn()).toMatchObject({ done: ['defrag a1'], status: 0 });
+  });
+
+  it('fails if the member is down', () => {
+    stop('a1');
+    expect(runOwn()).toMatchObject({ done: [], said: 'cp1 could not be defragmented\n', status: 1 });
   });
 });
