@@ -1,8 +1,11 @@
 // Faults of one control plane that a repair must not believe. Each ends with the command that `diagnose` prints.
+
 import { expect, it, onTestFinished } from 'vitest';
+import { certificatePath, ENCRYPTION_CONFIG_PATH, keyPath } from '../../src/pki/names.ts';
 import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
-import { ADDRESSES, CLUSTER_FILE, mustOnMachine, quorate } from '../support/cli.ts';
+import { ADDRESSES, CLUSTER_FILE, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
 import { takeWayOut, untilSituation } from '../support/faults/recover.ts';
+import { kubectl } from '../support/kubectl.ts';
 
 useSharedCluster();
 
@@ -50,4 +53,36 @@ it('up corrects a peer URL from cluster.yaml, and a key from the majority', asyn
   await takeWayOut(await untilSituation('machines-disagree', 'cp1 has other keys'));
   expect([await members(), await sum('cp1')]).toEqual([before, await sum('cp2')]);
   await mustOnMachine('cp1', 'rm /etc/kubernetes/pki/sa.key.*.old');
+});
+
+it('up copies a CA and the encryption key from the majority, and the Secrets stay readable', async () => {
+  const paths = [certificatePath('front-proxy-ca'), keyPath('front-proxy-ca'), ENCRYPTION_CONFIG_PATH];
+  const sums = (name: string) => mustOnMachine(name, `sha256sum ${paths.join(' ')}`);
+  await kubectl(['create', 'secret', 'generic', 'kept', '--from-literal=word=precious']);
+  await mustOnMachine(
+    'cp2',
+    `set -e; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=other -out ${paths[0]} -keyout ${paths[1]}
+sed -i "s,secret: .*,secret: $(openssl rand -base64 32)," ${ENCRYPTION_CONFIG_PATH}`,
+  );
+  expect(await sums('cp2')).not.toBe(await sums('cp1'));
+  await takeWayOut(await untilSituation('machines-disagree', 'cp2 has other keys'));
+  expect(await sums('cp2')).toBe(await sums('cp1'));
+  const server = `--server=https://${ADDRESSES.cp2}:6443`;
+  expect(await kubectl([server, 'get', 'secret', 'kept', '-o', 'jsonpath={.data.word}'])).toBe(btoa('precious'));
+  await kubectl(['delete', 'secret', 'kept']);
+  await mustOnMachine('cp2', `rm ${paths.map((path) => `${path}.*.old`).join(' ')}`);
+  await expectHealthy();
+});
+
+it("restarts a member and renews certificates, and spares the host's programs of the same names", async () => {
+  const names = 'etcd kube-scheduler';
+  const each = (command: string) => mustOnMachine('cp1', `set -e; for name in ${names}; do ${command}; done`);
+  onTestFinished(async () => void (await each('systemctl stop other-$name; rm /opt/$name')));
+  await each('cp /bin/sleep /opt/$name; systemd-run -q --unit other-$name /opt/$name infinity');
+  const member = () => mustOnMachine('cp1', "pgrep -f '^etcd --'");
+  const before = await member();
+  await mustRun(['machine', 'restart', 'cp1', '--component', 'etcd', '--yes', '-f', CLUSTER_FILE]);
+  expect(await member()).not.toBe(before);
+  await mustRun(['certs', 'renew', '--machine', 'cp1', '--yes', '-f', CLUSTER_FILE]);
+  await each('systemctl is-active other-$name');
 });
