@@ -1,8 +1,10 @@
 // Members that etcd's list has at a wrong peer URL. cluster.yaml and the other members give the right one. Pure.
 
 import { peerURL } from '../../node/control-plane/etcd.ts';
+import { floatingAddresses } from '../../node/facts/endpoint-facts.ts';
 import { hasLevel, isOurs, ownerOf } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { peerAddress } from '../etcd/members.ts';
 import type { Observation } from '../observed.ts';
 import { findMove } from './moved-hosts.ts';
 import { clusterView, type MemberView } from './view.ts';
@@ -24,10 +26,12 @@ export function wrongPeerUrls(spec: ClusterSpec, observed: Observation): readonl
       return member.peerURLs.includes(peerURL(machine)) ? [] : [{ machine, member, wanted: peerURL(machine) }];
     const own = facts.layout.member?.peerUrls ?? [];
     if (own.length === 0 || member.peerURLs.some((url) => own.includes(url))) return [];
-    // A working member may be listed under another name of its host.
-    if (member.isUp && member.peerURLs.some((url) => own.some((one) => withHost(one, '') === withHost(url, ''))))
-      return [];
     const wanted = urlLikeOthers(view.members, member, machine);
+    // Other members cannot rely on these addresses.
+    const isUnfit = ['localhost', '127.0.0.1', ...floatingAddresses(facts)].includes(peerAddress(member));
+    // A working member may be listed under another name of its host.
+    const isAlias = member.peerURLs.some((url) => own.some((one) => withHost(one, '') === withHost(url, '')));
+    if (member.isUp && isAlias && !(isUnfit && own.includes(wanted ?? ''))) return [];
     if (wanted !== undefined && member.peerURLs.includes(wanted)) return [];
     return [{ machine, member, ...(wanted !== undefined && own.includes(wanted) && { wanted }) }];
   });

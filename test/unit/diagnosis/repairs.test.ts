@@ -6,6 +6,7 @@ import { refuseQuorumRisk } from '../../../src/change/engine/gate.ts';
 import { restartPhase } from '../../../src/change/lifecycle/restart-component.ts';
 import { parsePortHolders, withConflicts } from '../../../src/cluster/machines/port-holders.ts';
 import { memberList } from '../../../src/cluster/status/etcd-status.ts';
+import { wrongPeerUrls } from '../../../src/cluster/view/peer-urls.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
 import type { Layout, LayoutComponentName } from '../../../src/node/facts/layout.ts';
 import { CA_NAMES, certificatePath, SA_KEY_PATH } from '../../../src/pki/names.ts';
@@ -125,11 +126,11 @@ it.each([
 });
 
 describe('a peer URL', () => {
-  const advertising = (seen: Seen) =>
-    withFacts(seen, 'cp3', ({ layout }) => ({
+  const advertising = (seen: Seen, name = 'cp3', url = LOOPBACK) =>
+    withFacts(seen, name, ({ layout }) => ({
       layout: {
         ...layout,
-        member: { name: 'default', localUrl: '', clientUrls: [], metricsUrls: [], peerUrls: [LOOPBACK] },
+        member: { name: 'default', localUrl: '', clientUrls: [], metricsUrls: [], peerUrls: [url] },
       },
     }));
 
@@ -147,6 +148,16 @@ describe('a peer URL', () => {
     expect(planned(spec, seen)).toMatchObject([
       { title: `set the peer URL of its etcd member to https://${address}:2380` },
     ]);
+  });
+
+  it("of an adopted cluster's only member is corrected once its manifest has the address of cluster.yaml", async () => {
+    const built = makeSpec({ controlPlanes: 1 });
+    const adopted = { ...built, adopted: { id: 'a', ca: 'b', level: 'manage' } } as const;
+    const listed = withMembers(await healthyCluster(built), (one) => ({ ...one, peerURLs: [LOOPBACK] }));
+    const wanted = (url: string) =>
+      wrongPeerUrls(adopted, advertising(listed, 'cp1', url)).map((wrong) => wrong.wanted);
+    const own = `http://${machineOf(built, 'cp1').address}:2380`;
+    expect([LOOPBACK, own, 'http://192.0.2.1:2380'].map(wanted)).toEqual([[], [own], []]);
   });
 });
 
