@@ -5,7 +5,7 @@ import type { EVIDENCE, HEADER, ITEMS } from './collect/schema.ts';
 
 export const RECORDING_VERSION = 1;
 /** Counts additions to the format. Without it, a recording does not say who owns an object or what holds state. */
-export const RECORDING_REVISION = 4;
+export const RECORDING_REVISION = 5;
 
 /** On a workload, pod, Service or Namespace: marks its outages as accepted. The value is the reason. */
 export const ACCEPT_ANNOTATION = 'quorate/accept-outage';

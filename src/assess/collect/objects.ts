@@ -71,6 +71,26 @@ export function recordGateway({ metadata, spec, status }: Gateway): Kinds['gatew
   return [{ ...namedBy(metadata), className: spec.gatewayClassName, addresses }];
 }
 
+interface PostgresCluster extends k8s.KubernetesObject {
+  readonly spec?: {
+    readonly smartShutdownTimeout?: number;
+    readonly probes?: { readonly liveness?: { readonly isolationCheck?: { readonly enabled?: boolean } } };
+    readonly postgresql?: { readonly synchronous?: { readonly dataDurability?: string } };
+  };
+}
+
+export function recordPostgresCluster({ metadata, spec }: PostgresCluster): Kinds['postgresClusters'][] {
+  const synchronous = spec?.postgresql?.synchronous;
+  return [
+    {
+      ...namedBy(metadata),
+      smartShutdownTimeout: spec?.smartShutdownTimeout,
+      noIsolationCheck: spec?.probes?.liveness?.isolationCheck?.enabled === false || undefined,
+      isSynchronous: (synchronous && synchronous.dataDurability !== 'preferred') || undefined,
+    },
+  ];
+}
+
 /** A Deployment keeps ten old ReplicaSets without pods. */
 export function recordReplicaSet(set: Workload, kind: string): Kinds['replicaSets'][] {
   return set.spec?.replicas === 0 && !set.status?.replicas ? [] : recordWorkload(set, kind);

@@ -241,6 +241,8 @@ export const ITEMS = {
   /** Only ResourceQuotas that limit pods or their resources. */
   quotas: z.object(named),
   gateways: fields({ ...named, className: text }, { addresses: texts }),
+  /** CloudNativePG's Clusters. `isSynchronous`: no commit succeeds without a standby. */
+  postgresClusters: fields(named, { smartShutdownTimeout: number, noIsolationCheck: flag, isSynchronous: flag }),
 };
 
 function listed(item: z.ZodType): z.ZodType {

@@ -81,6 +81,9 @@ export const SOURCES: readonly Source[] = [
     versions: ['v1', 'v1beta1'],
     isOptional: true,
   }),
+  source('postgresClusters', 'Cluster', 'clusters.postgresql.cnpg.io', objects.recordPostgresCluster, {
+    isOptional: true,
+  }),
   source('configMaps', 'ConfigMap', 'configmaps', objects.recordConfigMap, { only: objects.CONFIG_MAPS }),
 ];
 

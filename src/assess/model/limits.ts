@@ -10,8 +10,11 @@ import { withoutPods } from './needs.ts';
 import { backupEvidence } from './risks.ts';
 import { podWebhooks } from './webhooks.ts';
 
-/** Without autoscalers or quotas, a fix has no command. Without Gateways, a route's controller may not be found. */
-export type Needed = Exclude<Kind, 'autoscalers' | 'quotas' | 'gateways'>;
+/**
+ * Without autoscalers or quotas, a fix has no command. Without Gateways, a route's controller may not be found. Without
+ * CloudNativePG's Clusters, their risk says so itself.
+ */
+export type Needed = Exclude<Kind, 'autoscalers' | 'quotas' | 'gateways' | 'postgresClusters'>;
 
 /** For each kind: its name, and what is not known without it. */
 export const NEEDED: Readonly<Record<Needed, { readonly name: string; readonly unknown: string }>> = {

@@ -14,6 +14,7 @@ import {
   layoutOf,
 } from './control-plane/layout.ts';
 import type { Remedy, RiskDraft } from './effects.ts';
+import { cloudNativePgRisks } from './failures/cloudnative-pg.ts';
 import { downNow } from './failures/down.ts';
 import { onlyZone } from './failures/failures.ts';
 import { nameOf } from './fixes/remedies.ts';
@@ -248,6 +249,7 @@ export function risksOf(cluster: Cluster): RiskDraft[] {
     backupRisks,
     webhookRisks,
     zoneRisks,
+    cloudNativePgRisks,
     annotationRisks,
   ];
   const all = checks.flatMap((check) => check(cluster));
