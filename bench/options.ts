@@ -26,13 +26,15 @@ export const PARTS_WITH_TABLE: readonly Part[] = PARTS.filter(
   (part) => !['idle', 'heartbeats', 'size', 'ssh'].includes(part),
 );
 const USED_SIZES = [0, 5 * USUAL_PODS].join();
-const TOOLS = ['stock', 'tuned', 'quorate', 'cilium'] as const;
+const TOOLS = ['stock', 'tuned', 'quorate'] as const;
+const POD_NETWORKS = ['flannel', 'cilium'] as const;
 
 export interface BenchOptions {
   readonly help: boolean;
   readonly rounds: number;
   readonly parts: readonly Part[];
   readonly tools: readonly string[];
+  readonly cni: (typeof POD_NETWORKS)[number];
   /** The launcher of another checkout, which takes the place of kubeadm. */
   readonly peer?: string;
   /** The version that an upgrade starts with. */
@@ -50,8 +52,9 @@ Measures quorate and kubeadm on local machines, and rewrites ${PAGE}. Needs root
 
   --only PARTS     some of ${PARTS.join(',')}
   --rounds N       default 3
-  --tool COLUMNS   some of ${TOOLS.join(',')}; stock and tuned are kubeadm, and cilium is quorate with Cilium.
+  --tool COLUMNS   some of ${TOOLS.join(',')}; stock and tuned are kubeadm.
                    Other columns stay if their hardware is the same
+  --cni NAME       the pod network of all columns: ${POD_NETWORKS.join(' (default) or ')}
   --from VERSION   where the part upgrade starts (default ${PREVIOUS_MINOR}); implies --no-write
   --peer DIR       compare with another checkout of quorate instead of kubeadm; implies --no-write
   --machines LIST  cluster sizes of the part size (default 30)
@@ -67,6 +70,7 @@ const FLAGS = {
   rounds: { type: 'string', default: '3' },
   only: { type: 'string', default: PARTS.join(',') },
   tool: { type: 'string', default: TOOLS.join(',') },
+  cni: { type: 'string', default: 'flannel' },
   peer: { type: 'string' },
   from: { type: 'string', default: PREVIOUS_MINOR },
   machines: { type: 'string', default: '30' },
@@ -85,6 +89,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       rounds: whole('--rounds', values.rounds, 1, 100),
       parts: chosen('--only', values.only, PARTS),
       tools: chosen('--tool', values.tool, TOOLS),
+      cni: one('--cni', values.cni, POD_NETWORKS),
       from: olderVersion(values.from),
       ...(values.peer && { peer: launcherIn(values.peer) }),
       machines: sizes('--machines', values.machines),
@@ -114,9 +119,13 @@ function whole(flag: string, text: string, least: number, most: number): number 
   throw new RangeError(`${flag} ${text}: expected a whole number from ${least} to ${most}`);
 }
 
+function one<T extends string>(flag: string, text: string, known: readonly T[]): T {
+  const found = known.find((name) => name === text);
+  if (found !== undefined) return found;
+  throw new RangeError(`${flag} ${text}: expected one of ${known.join(', ')}`);
+}
+
 function chosen<T extends string>(flag: string, list: string, known: readonly T[]): readonly T[] {
-  const wanted = list.split(',');
-  const unknown = wanted.find((one) => !known.includes(one as T));
-  if (unknown !== undefined) throw new RangeError(`${flag} ${unknown}: expected one of ${known.join(', ')}`);
-  return known.filter((one) => wanted.includes(one));
+  const wanted = list.split(',').map((text) => one(flag, text, known));
+  return known.filter((name) => wanted.includes(name));
 }

@@ -16,7 +16,7 @@ import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
 import { measureUpgrade } from './parts/upgrade.ts';
 import { measureUsed } from './parts/used.ts';
-import { PROGRAM, quorate, quorateOf } from './quorate.ts';
+import { quorate, quorateOf } from './quorate.ts';
 import { type Figures, RIVAL, say } from './report.ts';
 import { benchCluster, VERSION } from './spec.ts';
 import type { Tool } from './tool.ts';
@@ -44,12 +44,12 @@ const TITLES: Readonly<Record<Tool['name'], string>> = {
   tuned: RIVAL,
   peer: 'peer',
   quorate: 'quorate',
-  cilium: 'quorate with Cilium',
 };
 
 export function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
-  const { peer, from } = options;
-  const tools = peer ? [quorateOf('peer', peer), quorate] : [stockKubeadm, tunedKubeadm, quorate];
+  const { peer, from, cni } = options;
+  const rivals = peer ? [quorateOf('peer', peer)] : [stockKubeadm, tunedKubeadm];
+  const tools = [...rivals, quorate].map((tool): Tool => ({ ...tool, cni }));
   const launchers = tools.filter(({ program }) => program);
   const about = ({ name }: Tool) => ({ title: TITLES[name], isLeftOut: !peer && !options.tools.includes(name) });
   const alone = (part: Part, some: readonly Tool[], measure: typeof measureDaily, versions = [VERSION]): Series => ({
@@ -71,12 +71,11 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
   const shared = (tool: Tool): Column => ({
     ...about(tool),
     // Timers play no role in a build.
-    parts: tool === stockKubeadm ? ['outages', 'applications'] : ['build', 'idle', 'outages', 'applications'],
+    parts: tool.name === 'stock' ? ['outages', 'applications'] : ['build', 'idle', 'outages', 'applications'],
     measure: (parts) => onOneCluster(ctx, tool, parts),
   });
-  const cilium: Column = { ...shared(quorateOf('cilium', PROGRAM)), parts: ['applications'] };
   return [
-    { versions: [VERSION], columns: [...tools.map(shared), ...(peer ? [] : [cilium])] },
+    { versions: [VERSION], columns: tools.map(shared) },
     alone('heartbeats', launchers, measureHeartbeats),
     alone('daily', launchers, measureDaily),
     alone('upgrade', tools, (...on) => measureUpgrade(...on, from), [from, VERSION]),
@@ -84,7 +83,7 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
     sized('ssh', 'host', options.hosts, measureHosts),
     alone(
       'capacity',
-      tools.filter((tool) => tool !== stockKubeadm),
+      tools.filter(({ name }) => name !== 'stock'),
       measureCapacity,
     ),
     sized('used', 'pod', options.pods, measureUsed),
@@ -109,10 +108,10 @@ async function onOneCluster(ctx: Context, tool: Tool, parts: readonly Part[]): P
     }),
     hasApplications ? withAddons(tool).spec : undefined,
   );
-  // Evictions do not depend on the pod network.
-  if (!hasApplications || tool.name === 'cilium') return measured;
-  // These rows need five workers.
-  return { ...measured, applications: { ...measured.applications, ...shown(await measureEvictions(ctx, tool)) } };
+  if (!hasApplications) return measured;
+  // These rows need five workers, and do not depend on the pod network.
+  const evictions = shown(await measureEvictions(ctx, { ...tool, cni: 'flannel' }));
+  return { ...measured, applications: { ...measured.applications, ...evictions } };
 }
 
 /** At once, because a later part may fail. */

@@ -32,6 +32,7 @@ export interface BenchClusterOptions {
   readonly hasGateway?: boolean;
   /** The tool that builds it. */
   readonly name?: Tool['name'];
+  readonly cni?: Tool['cni'];
   /** With a key, machines are reached over SSH. */
   readonly keyPath?: string;
   /** One control plane with this much memory, and no worker. */
@@ -49,7 +50,7 @@ export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
       driver: keyPath === undefined ? 'local' : 'ssh',
       subnet: `${NETWORK}.0/24`,
       kubernetesVersion: version,
-      cni: name === 'cilium' ? 'cilium' : 'flannel',
+      cni: options.cni ?? 'flannel',
       controlPlanes: alone ? 1 : CONTROL_PLANES,
       workers: alone ? 0 : machines - CONTROL_PLANES,
     },

@@ -4,8 +4,10 @@ import type { ClusterSpec, MachineSpec } from '../src/spec/types.ts';
 
 /** What an operator does with kubeadm or with quorate. */
 export interface Tool {
-  /** stock and tuned: kubeadm. peer: quorate of another checkout. cilium: quorate with Cilium. */
-  readonly name: 'stock' | 'tuned' | 'peer' | 'quorate' | 'cilium';
+  /** stock and tuned: kubeadm. peer: quorate of another checkout. */
+  readonly name: 'stock' | 'tuned' | 'peer' | 'quorate';
+  /** Default: flannel. */
+  readonly cni?: 'flannel' | 'cilium';
   /** quorate's launcher. */
   readonly program?: string;
   /** Of the endpoint. */

@@ -27,7 +27,12 @@ import type { Tool } from '../tool.ts';
 const WITH_POLICIES = { networking: { unenforcedPolicies: 'accept' } };
 
 export const withAddons = (tool: Tool): BenchCluster =>
-  benchCluster({ ...tool, isDemo: true, hasGateway: true, ...(tool.name === 'quorate' && { more: WITH_POLICIES }) });
+  benchCluster({
+    ...tool,
+    isDemo: true,
+    hasGateway: true,
+    ...(tool.name === 'quorate' && tool.cni !== 'cilium' && { more: WITH_POLICIES }),
+  });
 
 /** Gives a running cluster the add-ons, whose images its machines have. Leaves a worker without power. */
 export async function measureApplications(ctx: Context, fleet: Fleet, tool: Tool): Promise<Figures> {

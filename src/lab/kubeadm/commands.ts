@@ -3,6 +3,7 @@ import { readMachineFacts } from '../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { ciliumObjects } from '../../node/addons/cilium/index.ts';
 import { flannelObjects } from '../../node/addons/flannel/flannel.ts';
 import { toYaml } from '../../node/object.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
@@ -45,9 +46,9 @@ export async function kubeadmJoin(
   await runOn(ctx, fleet, machine.name, `kubeadm join --config ${CONFIG}\nrm ${CONFIG}`);
 }
 
-/** flannel, as quorate installs it. */
+/** As quorate installs it. */
 export function podNetworkYaml(spec: ClusterSpec): string {
-  return flannelObjects(spec).map(toYaml).join('---\n');
+  return (spec.networking.cni === 'cilium' ? ciliumObjects : flannelObjects)(spec).map(toYaml).join('---\n');
 }
 
 export async function installPodNetwork(ctx: Context, fleet: Fleet, { name }: MachineSpec): Promise<void> {

@@ -26,14 +26,15 @@ export async function prepareForKubeadm(
   const facts = await readMachineFacts(ctx, host);
   const noMember = { etcdToken: '', initialClusterState: 'new' } as const;
   const input = { spec, whole: spec, machine: about, facts, bootstrap: () => noMember };
+  const components = [network, podNetwork, containerd].filter(({ runsOn }) => runsOn.has(spec, about));
   await host.writeFiles(ctx, [
-    ...[network, podNetwork, containerd, shellProfile].flatMap((component) => filesOf(component, input)),
+    ...[...components, shellProfile].flatMap((component) => filesOf(component, input)),
     ...(kubeletUnits ?? filesOf(kubelet, input).filter(({ path }) => path.startsWith(UNITS_DIR))),
     { path: '/etc/default/kubelet', content: `KUBELET_EXTRA_ARGS=--node-ip=${about.address}\n`, mode: 0o644 },
   ]);
   const options = { timeoutMs: COMMAND_TIMEOUT_MS };
   await host.exec(ctx, ['systemctl', 'daemon-reload'], options);
-  const units = [network, podNetwork, containerd].flatMap((component) => component.units ?? []);
+  const units = components.flatMap((component) => component.units ?? []);
   await host.exec(ctx, ['systemctl', 'enable', '--now', ...units], options);
   // The kubelet has no configuration yet.
   await host.exec(ctx, ['systemctl', 'enable', 'kubelet.service'], options);

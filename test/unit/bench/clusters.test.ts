@@ -3,6 +3,7 @@ import { parseAllDocuments } from 'yaml';
 import { tunedKubeadm } from '../../../bench/kubeadm.ts';
 import { tunedBalancerFiles, tunedConfiguration } from '../../../bench/kubeadm-tuning.ts';
 import { benchCluster } from '../../../bench/spec.ts';
+import { podNetworkYaml } from '../../../src/lab/kubeadm/commands.ts';
 import { initConfig } from '../../../src/lab/kubeadm/config.ts';
 import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH } from '../../../src/node/paths.ts';
 import { demoSpec } from '../../../src/spec/init.ts';
@@ -16,6 +17,11 @@ it("quorate's cluster is that of init", () => {
   const own = benchCluster({ isDemo: true }).spec;
   const init = demoSpec({ name: own.name, subnet: '10.90.0.0/24' });
   expect({ ...own, machines: own.machines.length }).toEqual({ ...init, machines: init.machines.length });
+});
+
+it("with Cilium, kubeadm's cluster gets quorate's Cilium and no flannel", () => {
+  const manifest = podNetworkYaml(benchCluster({ ...tunedKubeadm, cni: 'cilium' }).spec);
+  expect([manifest.includes('cilium-operator'), manifest.includes('kube-flannel')]).toEqual([true, false]);
 });
 
 it('the largest cluster has valid addresses, also over SSH', () => {
