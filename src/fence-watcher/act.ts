@@ -1,14 +1,13 @@
 // Carries out a decision of the fence watcher, under the operator lock, and records it in the cluster's history.
 
 import { changeCluster } from '../change/engine/change-cluster.ts';
-import { cutPower, fenceWarnings, releasePods, unfenceNode } from '../change/fencing/fence-node.ts';
+import { cutPower, describeReleased, fenceWarnings, releasePods, unfenceNode } from '../change/fencing/fence-node.ts';
 import { switchOnWith } from '../change/fencing/switching.ts';
 import { askToReboot, reboot } from '../change/machine/boot.ts';
 import { withOperatorLock } from '../change/records/operator-lock.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import { findByName } from '../core/per-object.ts';
-import { count } from '../core/terminal/format.ts';
 import { timeoutSignal } from '../core/time/time-factor.ts';
 import { formatDuration } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -46,7 +45,7 @@ export function act(ctx: Context, before: Case, resample: () => Promise<Sample>)
 }
 
 /** The evidence depends on whether the node is fenced, on the kind of its fault, and on which devices are trusted. */
-function isSameCase(node: SampledNode, before: SampledNode): boolean {
+export function isSameCase(node: SampledNode, before: SampledNode): boolean {
   const devices = ({ trusted }: SampledNode) => trusted.map(({ deviceId }) => deviceId).join();
   const isSameFault = node.fault === undefined || node.fault.kind === before.fault?.kind;
   return isSameFault && node.isFenced === before.isFenced && devices(node) === devices(before);
@@ -65,7 +64,7 @@ async function startReboot(ctx: Context, fleet: Fleet, name: string, bootId: str
 function effectsOn(ctx: Context, { reporter, sample, node, evidence }: Case): Effects {
   const { fleet, kube, records } = sample;
   const { name, fault, unreachableMs = 0 } = node;
-  const { switches, signs, vitals } = evidence;
+  const { switches, signs, vitals, witnesses } = evidence;
   const hasAnswered = signs.length > 0 || vitals !== undefined || node.unreachableMs === undefined;
   return {
     record: (progress) => records.write('progress', name, progress),
@@ -80,10 +79,16 @@ function effectsOn(ctx: Context, { reporter, sample, node, evidence }: Case): Ef
       await reporter.action(sample, name, 'PoweringOff', parts.join('; '));
       await cutPower(ctx, sample, node.observed, { switches, hasAnswered });
     },
+    recordFoundOff: async () => {
+      const { title, deviceId } = switches[0] ?? {};
+      if (deviceId !== undefined) await records.write('cut', name, { bootId: node.bootId, deviceId });
+      const why = `its heartbeat is late, ${title} reports "off", and ${witnesses} control planes get no reply`;
+      await reporter.action(sample, name, 'FoundOff', [why, ...(await fenceWarnings(kube, name))].join('; '));
+    },
     taint: async (restarts) => {
-      const deleted = await releasePods(kube, name);
+      const released = await releasePods(ctx, sample, name);
       const rest = restarts ? '' : '; it stays off until somebody switches it on';
-      await reporter.action(sample, name, 'Fenced', `it is off; ${count(deleted.length, 'pod')} deleted${rest}`);
+      await reporter.action(sample, name, 'Fenced', `it is off; ${describeReleased(released)}${rest}`);
     },
     switchOn: async () => {
       const used = await switchOnWith(ctx, node.trusted);

@@ -1,12 +1,13 @@
 // What the fence watcher does about one node. Pure.
 
 import type { Progress } from '../change/fencing/records.ts';
-import { isOff, type PowerReading } from '../change/fencing/switching.ts';
+import { hasLostPower, isOff, type PowerReading } from '../change/fencing/switching.ts';
 import { wrongDeviceHint } from '../change/fencing/wrong-devices.ts';
 import { mayDisrupt, type QuorumView } from '../cluster/etcd/quorum.ts';
 import { abbreviateNames } from '../core/text.ts';
 import { formatDuration } from '../core/time/wait.ts';
 import type { Fault } from './faults.ts';
+import type { Lateness } from './lateness.ts';
 import type { Vitals } from './vitals.ts';
 
 /** A machine that fails again after this many restarts needs a person. */
@@ -14,6 +15,8 @@ const MAX_RESTARTS = 3;
 /** A device that fails to switch this machine may switch another one each time. */
 const MAX_FAILURES = 5;
 const RESTARTS_WINDOW_MS = 24 * 3_600_000;
+/** One control plane may have lost its own link. */
+const WITNESSES = 2;
 
 export interface WatchedNode {
   readonly name: string;
@@ -24,6 +27,10 @@ export interface WatchedNode {
   readonly unreachableMs?: number;
   /** A trusted device has reported "off" during this outage, so `afterMs` does not apply. */
   readonly isSeenOff?: boolean;
+  /** Undefined while its kubelet renews its Lease in time. */
+  readonly lateness?: Lateness;
+  /** A trusted device that measures power has reported "off" since the node is late. */
+  readonly isOffWhileLate?: boolean;
   readonly fault?: Fault;
   readonly bootId: string;
   /** When a watcher saw it back from a boot that nobody had planned. */
@@ -64,6 +71,8 @@ export interface Evidence {
   /** Without voters if the node has no etcd member. */
   readonly votes: QuorumView;
   readonly signs: readonly string[];
+  /** Only in brief evidence, which never allows a power cut: the control planes whose probe got no reply. */
+  readonly witnesses?: number;
   /** When its kubelet last renewed its Lease. */
   readonly heartbeatMs?: number;
   /** From the first trusted switch that responds. */
@@ -117,13 +126,19 @@ export interface Fence {
   readonly restarts: boolean;
   /** Another watcher has cut the power, and has already counted the restart. */
   readonly isCounted: boolean;
+  /** No wait has passed, so the device is not told to switch: the machine may be starting again. */
+  readonly isFoundOff?: boolean;
 }
 
 /** reboot: without a power cut. start: switch on. close: forget the progress. */
 export type Action = Fence | { readonly action: 'reboot' | 'start' | 'unfence' | 'close' };
 
 /** check: decide again with evidence. */
-export type Decision = Action | Refusal | { readonly action: 'wait' } | { readonly action: 'check' };
+export type Decision =
+  | Action
+  | Refusal
+  | { readonly action: 'wait' }
+  | { readonly action: 'check'; readonly isBrief?: boolean };
 
 export function isAction(decision: Decision): decision is Action {
   return !['wait', 'check', 'refuse'].includes(decision.action);
@@ -141,9 +156,39 @@ const STOPPED = refuse('stopped', 'somebody has shut it down');
 
 /** Without `evidence`, it never returns an action. */
 export function decide(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
+  if (evidence?.witnesses !== undefined) return fenceWithoutWait(situation, node, evidence);
+  if (evidence === undefined && maySkipWait(situation, node)) return { action: 'check', isBrief: true };
+  return decideByTimers(situation, node, evidence);
+}
+
+/** The wait only prevents a needless power cut. All other conditions apply as if it were over. */
+function asIfLost(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
+  const lost = { ...node, unreachableMs: situation.afterMs };
+  const nodes = situation.nodes.map((other) => (other.name === node.name ? lost : other));
+  return decideByTimers({ ...situation, nodes }, lost, evidence);
+}
+
+function maySkipWait(situation: Situation, node: WatchedNode): boolean {
+  const { isOffWhileLate, lateness, fault, progress } = node;
+  if (!isOffWhileLate || lateness === undefined || lateness === 'shared') return false;
+  if (isLost(situation, node) || fault !== undefined || isInProgress(progress)) return false;
+  return asIfLost(situation, node).action === 'check';
+}
+
+function fenceWithoutWait(situation: Situation, node: WatchedNode, evidence: Evidence): Decision {
+  const { power, witnesses = 0 } = evidence;
+  if (!hasLostPower(power)) return WAIT;
+  const found = signsOfLife(node, evidence);
+  if (found.length > 0) return refuse('alive', `its fence device reports "off", but ${found.join('; ')}`);
+  if (!maySkipWait(situation, node) || node.lateness !== 'alone' || witnesses < WITNESSES) return WAIT;
+  const decision = asIfLost(situation, node, evidence);
+  return decision.action === 'fence' ? { ...decision, isFoundOff: true } : decision;
+}
+
+function decideByTimers(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
   // If the power has returned, the shorter wait for a machine that is off no longer applies.
   if (node.isSeenOff && evidence !== undefined && evidence.power !== 'off')
-    return decide(situation, { ...node, isSeenOff: false }, evidence);
+    return decideByTimers(situation, { ...node, isSeenOff: false }, evidence);
   const next = nextStep(situation, node);
   if (typeof next !== 'function') return next;
   if (node.isCordoned) return refuse('cordoned', 'it is cordoned, so somebody is working on it');

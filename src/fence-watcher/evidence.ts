@@ -1,6 +1,6 @@
 // Asks machines and devices about a node that the fence watcher suspects.
 
-import { machineSigns, RENEWS_LEASE, readHeartbeat } from '../change/fencing/signs-of-life.ts';
+import { briefSigns, machineSigns, RENEWS_LEASE, readHeartbeat } from '../change/fencing/signs-of-life.ts';
 import { firstResponding, type Responding } from '../change/fencing/switching.ts';
 import { otherOperator } from '../change/records/operator-lock.ts';
 import { observe } from '../cluster/observe/observe.ts';
@@ -11,6 +11,7 @@ import type { Context } from '../core/context.ts';
 import { findByName } from '../core/per-object.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { type Evidence, isInProgress } from './decide.ts';
+import { readFirstDevice } from './early-power.ts';
 import type { Sample, SampledNode } from './situation.ts';
 import { readVitals } from './vitals.ts';
 
@@ -30,32 +31,59 @@ export function whyCutOff(fleet: Fleet, isReached: (machine: string) => boolean)
 /** `before`: from just before this run took the lock. Devices that did not respond then are not asked again. */
 export async function gatherEvidence(
   ctx: Context,
-  { fleet, kube, nodes }: Sample,
+  sample: Sample,
   node: SampledNode,
   before?: GatheredEvidence,
 ): Promise<GatheredEvidence> {
-  const { spec } = fleet;
-  const machine = findByName(spec.machines, node.name);
-  const isVoter = machine !== undefined && runsEtcd(spec, machine);
-  // Unreachable and faulty nodes would only add their timeouts.
-  const machines = lockedMachines(fleet).filter(({ name }) => {
-    const { unreachableMs, fault } = findByName(nodes, name) ?? {};
-    return unreachableMs === undefined && fault === undefined;
-  });
+  // The probes of brief evidence are a moment old, and the caller reads the node's Lease again.
+  if (before?.witnesses !== undefined) return { ...before, power: await readFirstDevice(ctx, node) };
+  const { fleet, kube, nodes } = sample;
   // A login would wait for a hung disk, and the node's Lease already shows that the machine runs.
   const isKnownToRun = node.unreachableMs === undefined && !isInProgress(node.progress);
-  const [observed, answers, responding, vitals] = await Promise.all([
-    observe(ctx, { ...fleet, machines }, { parts: isVoter ? ['etcd'] : [], skipPins: true }),
+  const [cluster, answers, responding, vitals] = await Promise.all([
+    askControlPlanes(ctx, fleet, node, nodes.filter(isInTrouble)),
     node.isFenced || isKnownToRun ? [] : machineSigns(ctx, fleet, node.observed, true),
     firstResponding(ctx, before?.switches ?? node.trusted),
     node.fault?.kind === 'not-ready' ? readVitals(ctx, fleet, node.name) : undefined,
   ]);
   const heartbeatMs = (await readHeartbeat(kube, node.name))?.renewedMs;
   const signs = before === undefined || before.heartbeatMs === heartbeatMs ? answers : [...answers, RENEWS_LEASE];
+  const otherRun = before === undefined ? await otherOperator(ctx, fleet, cluster.observed) : undefined;
+  return { ...responding, ...cluster, signs, heartbeatMs, vitals, otherRun };
+}
+
+/** For a late node that its first device has reported as off. Another run shows when the lock is taken. */
+export async function gatherBriefEvidence(
+  ctx: Context,
+  { fleet, nodes }: Sample,
+  node: SampledNode,
+): Promise<GatheredEvidence> {
+  const [cluster, probed, power] = await Promise.all([
+    askControlPlanes(ctx, fleet, node, [node, ...nodes.filter(isInTrouble)]),
+    briefSigns(ctx, fleet, node.observed),
+    readFirstDevice(ctx, node),
+  ]);
+  return { ...cluster, ...probed, power, switches: node.trusted.slice(0, 1) };
+}
+
+const isInTrouble = ({ unreachableMs, fault }: SampledNode): boolean =>
+  unreachableMs !== undefined || fault !== undefined;
+
+/** `silent`: nodes that would only add their timeouts. */
+async function askControlPlanes(
+  ctx: Context,
+  fleet: Fleet,
+  node: SampledNode,
+  silent: readonly SampledNode[],
+): Promise<Pick<GatheredEvidence, 'observed' | 'votes' | 'noQuorum'>> {
+  const { spec } = fleet;
+  const machine = findByName(spec.machines, node.name);
+  const isVoter = machine !== undefined && runsEtcd(spec, machine);
+  const machines = lockedMachines(fleet).filter(({ name }) => findByName(silent, name) === undefined);
+  const observed = await observe(ctx, { ...fleet, machines }, { parts: isVoter ? ['etcd'] : [], skipPins: true });
   const { leader, votes } = clusterView(spec, observed);
   const noQuorum =
     whyCutOff(fleet, (name) => observed.machines[name]?.facts !== undefined) ??
     (isVoter && leader === undefined ? 'etcd reports no leader' : undefined);
-  const otherRun = before === undefined ? await otherOperator(ctx, fleet, observed) : undefined;
-  return { ...responding, observed, signs, heartbeatMs, vitals, votes, noQuorum, otherRun };
+  return { observed, votes, noQuorum };
 }

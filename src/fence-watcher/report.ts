@@ -14,7 +14,7 @@ export const WATCH_VERB = 'node fence --watch';
 /** The API's limit for the note of an Event. */
 const LONGEST_MESSAGE = 1_000;
 
-type Done = 'Rebooting' | 'PoweringOff' | 'Fenced' | 'PoweredOn' | 'Unfenced';
+type Done = 'Rebooting' | 'PoweringOff' | 'FoundOff' | 'Fenced' | 'PoweredOn' | 'Unfenced';
 
 /** One line of the watcher's output. */
 export interface WatchReport {
@@ -59,7 +59,9 @@ export class Reporter {
     const { action } = decision;
     if (action === 'close' || refused.includes(action)) return;
     const then = action === 'fence' && decision.restarts ? ', and switch it on' : '';
-    const what = action === 'fence' ? `switch it off with ${device}, fence it${then}` : `${action} it`;
+    const first =
+      action === 'fence' && decision.isFoundOff ? `accept "off" from ${device}` : `switch it off with ${device}`;
+    const what = action === 'fence' ? `${first}, fence it${then}` : `${action} it`;
     this.say({ node: name, event: 'DryRun', message: `would ${what}` });
     await records.write('refused', name, { reasons: [...refused, action] });
   }

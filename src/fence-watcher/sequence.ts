@@ -11,6 +11,8 @@ export interface Effects {
   reboot(): Promise<void>;
   /** Throws unless the machine is off. */
   switchOff(): Promise<void>;
+  /** Records which device has reported "off", so that an unchanged boot ID proves it wrong. */
+  recordFoundOff(): Promise<void>;
   taint(restarts: boolean): Promise<void>;
   switchOn(): Promise<void>;
   unfence(): Promise<void>;
@@ -36,23 +38,27 @@ async function fence(
   effects: Effects,
   nowMs: number,
   node: WatchedNode,
-  { restarts, isCounted }: Fence,
+  { restarts, isCounted, isFoundOff }: Fence,
 ): Promise<void> {
   const before = { bootId: node.bootId, restarts, attemptsMs: recentRestarts(node.progress, nowMs) };
-  // It counts as failed until it has succeeded, because the watcher's own host may be the one that loses power.
-  const failuresMs = [...recentFailures(node, nowMs), nowMs];
-  // The write also proves that etcd has its quorum now.
-  await effects.record({ ...before, failuresMs, phase: isCounted ? 'powered-off' : 'powering-off' });
-  try {
-    await effects.switchOff();
-  } catch (error) {
-    // If the machine is found off later, a person may have done that, and it must stay off.
-    await effects.record({ ...before, failuresMs, phase: 'finished' });
-    throw error;
-  }
+  if (isFoundOff) await effects.recordFoundOff();
+  else await switchOff(effects, { ...before, failuresMs: [...recentFailures(node, nowMs), nowMs] }, isCounted);
   // A reboot and the power cut after it are one restart.
   const isNew = restarts && !isCounted && node.rebootMs === undefined;
   const attemptsMs = isNew ? [...before.attemptsMs, nowMs] : before.attemptsMs;
   await effects.record({ ...before, attemptsMs, phase: 'powered-off' });
   await effects.taint(restarts);
+}
+
+/** It counts as failed until it has succeeded, because the watcher's own host may be the one that loses power. */
+async function switchOff(effects: Effects, failed: Omit<Progress, 'at' | 'phase'>, isCounted: boolean): Promise<void> {
+  // The write also proves that etcd has its quorum now.
+  await effects.record({ ...failed, phase: isCounted ? 'powered-off' : 'powering-off' });
+  try {
+    await effects.switchOff();
+  } catch (error) {
+    // If the machine is found off later, a person may have done that, and it must stay off.
+    await effects.record({ ...failed, phase: 'finished' });
+    throw error;
+  }
 }

@@ -2,6 +2,7 @@
 
 import { powerSwitchesOf, trustedNow } from '../change/fencing/power.ts';
 import type { ReadRecords, Records } from '../change/fencing/records.ts';
+import { readHeartbeats } from '../change/fencing/signs-of-life.ts';
 import type { PowerReading, PowerSwitch } from '../change/fencing/switching.ts';
 import { excludeWrongDevices } from '../change/fencing/wrong-devices.ts';
 import { fencedBootOf, isFenced, isUnreachable } from '../cluster/fencing/fence.ts';
@@ -12,20 +13,18 @@ import type { ObservedNode } from '../cluster/observed-kube.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { findByName } from '../core/per-object.ts';
-import { withOwnSignal } from '../core/processes/own-signal.ts';
-import { timeoutSignal } from '../core/time/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { DiskWrites } from '../node/facts/disk-writes.ts';
 import { bootTimeMs, unhealthyLimits } from '../spec/settings/fencing.ts';
 import { isDownOnPurpose, type Situation, type WatchedNode } from './decide.ts';
+import { EarlyPower } from './early-power.ts';
 import { Faults, type Symptoms } from './faults.ts';
+import { type HeartbeatReading, LateNodes } from './lateness.ts';
 
 /** In the Ready condition, until Kubernetes marks the node unreachable (kubelet, nodeshutdown). */
 const SHUTTING_DOWN = 'node is shutting down';
 /** A device that is unreachable for longer than this may have lost its own power. */
 const DEVICE_OUTAGE_MS = 60_000;
-/** A device may take one session at a time, so an early request must end before the regular one. */
-const EARLY_STATUS_MS = 10_000;
 
 export interface Sample extends Situation {
   readonly fleet: Fleet;
@@ -42,9 +41,10 @@ export interface SampledNode extends WatchedNode {
 
 /** Times outages by this host's monotonic clock, and only while the API can be read. */
 export class Sampler {
+  readonly earlyPower: EarlyPower = new EarlyPower();
   readonly #unreachableSince = new Map<string, number>();
   readonly #deviceOutages = new Map<string, { readonly sinceMs?: number; readonly downMs?: number }>();
-  readonly #earlyReadings = new Map<string, { isOff: boolean }>();
+  readonly #lateNodes = new LateNodes();
   readonly #disks = new Map<string, readonly DiskWrites[] | undefined>();
   readonly #faults = new Faults();
   readonly #afterMs: number;
@@ -58,13 +58,14 @@ export class Sampler {
   /** Nodes may have come back while the API could not be read. */
   forget(): void {
     this.#unreachableSince.clear();
-    this.#earlyReadings.clear();
+    this.earlyPower.keepOnly([]);
+    this.#lateNodes.forget();
     this.#faults.forget();
   }
 
   /** For later samples: what the node's devices have just reported. */
   notePower(name: string, power: PowerReading): void {
-    if (power !== 'off') this.#earlyReadings.set(name, { isOff: false });
+    if (power !== 'off') this.earlyPower.needsWholeWait(name);
     const nowMs = Date.now();
     const { sinceMs = nowMs, downMs } = this.#deviceOutages.get(name) ?? {};
     if (typeof power === 'string') this.#deviceOutages.set(name, { downMs });
@@ -86,27 +87,13 @@ export class Sampler {
     });
   }
 
-  /** For later samples: asks the first trusted device of each node that is unreachable for `offAfterMs`, once. */
-  async readPowerEarly(ctx: Context, { nodes }: Sample, offAfterMs: number): Promise<void> {
-    const due = nodes.filter((node) => (node.unreachableMs ?? -1) >= offAfterMs && !isDownOnPurpose(node));
-    await mapLimit(due, MACHINES_AT_ONCE, async ({ name, trusted: [device] }) => {
-      if (device === undefined || this.#earlyReadings.has(name)) return;
-      const reading = { isOff: false };
-      this.#earlyReadings.set(name, reading);
-      const signals = [ctx.signal, timeoutSignal(EARLY_STATUS_MS)];
-      // The regular request reports a device that fails.
-      const power = await withOwnSignal(signals, (signal) => device.status({ ...ctx, signal })).catch(() => 'unknown');
-      reading.isOff = power === 'off';
-    });
-  }
-
   /** Throws API_UNREACHABLE, KUBE_FAILED. */
   async sample(fleet: Fleet, kube: KubeClient): Promise<Sample> {
     // In this order, no record is newer than the nodes that it is compared with.
     const records = await this.#readRecords(kube);
-    const all = await readNodes(kube);
+    const [all, heartbeats] = await Promise.all([readNodes(kube), timeHeartbeats(kube)]);
     const lost = new Set(all.filter(isUnreachable).map(({ name }) => name));
-    for (const outages of [this.#unreachableSince, this.#deviceOutages, this.#earlyReadings])
+    for (const outages of [this.#unreachableSince, this.#deviceOutages])
       for (const name of outages.keys()) if (!lost.has(name)) outages.delete(name);
     for (const name of lost) if (!this.#unreachableSince.has(name)) this.#unreachableSince.set(name, performance.now());
     const bootMs = bootTimeMs(fleet.spec);
@@ -117,16 +104,26 @@ export class Sampler {
       watched.push({
         ...watchedNode(fleet, node, records),
         unreachableMs: since === undefined ? undefined : performance.now() - since,
-        isSeenOff: this.#earlyReadings.get(node.name)?.isOff,
         devicesDownMs: this.#deviceOutages.get(node.name)?.downMs,
         rebootMs,
         wasShutDown: rebootMs === undefined && (await trackShutdown(node, records)),
         unplannedBootMs: await trackBoot(node, records),
       });
     }
-    const symptoms = watched.filter((node) => !isDownOnPurpose(node)).map((node) => this.#symptoms(node));
+    const inService = watched.filter((node) => !isDownOnPurpose(node));
+    const symptoms = inService.map((node) => this.#symptoms(node));
     const faults = this.#faults.update(performance.now(), symptoms, unhealthyLimits(fleet.spec));
-    const nodes = watched.map((node) => ({ ...node, fault: faults.get(node.name) }));
+    const late = this.#lateNodes.update(
+      heartbeats,
+      inService.map(({ name }) => name),
+    );
+    this.earlyPower.keepOnly([...lost, ...late.keys()]);
+    const nodes = watched.map((node) => ({
+      ...node,
+      ...this.earlyPower.of(node.name),
+      lateness: late.get(node.name),
+      fault: faults.get(node.name),
+    }));
     return { fleet, kube, records, nodes, nowMs: Date.now(), afterMs: this.#afterMs, bootMs };
   }
 
@@ -134,6 +131,12 @@ export class Sampler {
     const hasDiskPressure = observed.pressures?.includes('DiskPressure') === true;
     return { name, bootId, isReady, hasDiskPressure, disks: this.#disks.get(name) };
   }
+}
+
+async function timeHeartbeats(kube: KubeClient): Promise<HeartbeatReading> {
+  const startMs = performance.now();
+  const heartbeats = await readHeartbeats(kube);
+  return { startMs, endMs: performance.now(), heartbeats };
 }
 
 /** When a watcher asked for the reboot. A node can turn Ready in its old boot just before it goes down. */

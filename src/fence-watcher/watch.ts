@@ -6,22 +6,25 @@ import { releaseWatcherLease } from '../cluster/fencing/fence-watcher.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
+import { findByName } from '../core/per-object.ts';
 import { withOwnSignal } from '../core/processes/own-signal.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine } from '../core/text.ts';
 import { timeoutSignal } from '../core/time/time-factor.ts';
 import { formatDuration, sleep, throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { act } from './act.ts';
+import { act, type Case, isSameCase } from './act.ts';
 import { Checks } from './checks.ts';
-import { type Decision, decide, isAction } from './decide.ts';
-import { gatherEvidence } from './evidence.ts';
+import { type Decision, decide, isAction, type Refusal } from './decide.ts';
+import { gatherBriefEvidence, gatherEvidence } from './evidence.ts';
 import { publishWatcherState } from './heartbeat.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { Reporter, type WatchReport } from './report.ts';
 import { type Sample, type SampledNode, Sampler } from './situation.ts';
 
-const ROUND_MS = 2_000;
+/** A round reads every node, so it takes longer with their number. */
+const ROUND_MS = { least: 1_000, perMachine: 20, most: 10_000 };
+const SETTLE_MS = 300;
 const BEAT_MS = 10_000;
 const DISKS_MS = 10_000;
 const CHECKS_MS = 60_000;
@@ -35,7 +38,7 @@ const RELEASE_DEADLINE_MS = 5_000;
 
 export interface WatchOptions {
   readonly afterMs: number;
-  /** A shorter time for a machine that its device reports as off. */
+  /** A shorter time for a machine that its device reports as off. Without it, a BMC's "off" skips no wait either. */
   readonly offAfterMs?: number;
   readonly isDryRun: boolean;
   /** Called every BEAT_MS, so that an edit of cluster.yaml applies. While it throws, nothing is fenced. */
@@ -47,6 +50,19 @@ export interface WatchOptions {
 /** Returns when `ctx` aborts. */
 export function watchNodes(ctx: Context, options: WatchOptions): Promise<void> {
   return new Watcher(ctx, options).run();
+}
+
+/** A node stays Ready for a while without heartbeats. */
+const isWell = ({ isReady, lateness }: SampledNode): boolean => isReady && lateness === undefined;
+
+/** Throws ABORTED. */
+function refusalFor(ctx: Context, error: unknown): Refusal {
+  throwIfAborted(ctx);
+  return {
+    action: 'refuse',
+    reason: hasCode(error, 'LOCKED') ? 'other-run' : 'failed',
+    why: firstLine(messageOf(error)),
+  };
 }
 
 class Watcher {
@@ -64,6 +80,7 @@ class Watcher {
   readonly #pauses = new Map<string, { readonly untilMs: number; readonly failures: number }>();
   #fleet: Fleet | undefined;
   #kube: KubeClient | undefined;
+  #wake = new AbortController();
   #beatMs = Number.NEGATIVE_INFINITY;
   #state: 'new' | 'watching' | { readonly since: Date; readonly why: string } = 'new';
 
@@ -83,7 +100,8 @@ class Watcher {
       // A sample from before the end of a task lacks what that task has recorded.
       const idle = Object.values(this.#tasks).filter(({ isRunning }) => !isRunning);
       const sample = await this.#poll().catch((error: unknown) => this.#pause(error));
-      const stretch = Math.min(MAX_STRETCH, Math.max(1, (this.#fleet?.machines.length ?? 0) / MACHINES_AT_FULL_PACE));
+      const machines = this.#fleet?.machines.length ?? 0;
+      const stretch = Math.min(MAX_STRETCH, Math.max(1, machines / MACHINES_AT_FULL_PACE));
       const start = (task: PeriodicTask, intervalMs: number, work: (ctx: Context) => Promise<void>): void => {
         if (idle.includes(task)) task.startIfDue(intervalMs * stretch, () => this.#orPause(work));
       };
@@ -91,12 +109,21 @@ class Watcher {
         start(round, 0, (ctx) => this.#round(ctx, sample));
         start(checks, CHECKS_MS, (ctx) => this.#checks.run(ctx, sample));
         start(disks, DISKS_MS, (ctx) => this.#sampler.readDisks(ctx, sample));
-        if (offAfterMs !== undefined) start(power, 0, (ctx) => this.#sampler.readPowerEarly(ctx, sample, offAfterMs));
+        if (offAfterMs !== undefined) start(power, 0, (ctx) => this.#readPowerEarly(ctx, sample, offAfterMs));
       }
-      await sleep(ROUND_MS * stretch, this.#ctx).catch(() => {});
+      await this.#sleep(Math.min(ROUND_MS.most, Math.max(ROUND_MS.least, machines * ROUND_MS.perMachine)));
     }
     await Promise.all(Object.values(this.#tasks).map((task) => task.finished()));
     await this.#release().catch(() => {});
+  }
+
+  async #sleep(ms: number): Promise<void> {
+    await withOwnSignal([this.#ctx.signal, this.#wake.signal], (signal) => sleep(ms, { signal })).catch(() => {});
+    this.#wake = new AbortController();
+  }
+
+  async #readPowerEarly(ctx: Context, { nodes }: Sample, offAfterMs: number): Promise<void> {
+    if (await this.#sampler.earlyPower.read(ctx, nodes, offAfterMs, performance.now())) this.#wake.abort();
   }
 
   async #orPause(work: (ctx: Context) => Promise<void>): Promise<void> {
@@ -151,7 +178,10 @@ class Watcher {
     const switchable = nodes.filter(({ control }) => control !== 'none').length;
     const verb = this.#options.isDryRun ? 'would be' : 'is';
     const { offAfterMs } = this.#options;
-    const ifOff = offAfterMs === undefined ? '' : `, or after ${formatDuration(offAfterMs)} if it is off`;
+    const ifOff =
+      offAfterMs === undefined
+        ? ''
+        : `, or after ${formatDuration(offAfterMs)} if it is off, or at once if its BMC says so`;
     const message = `${switchable} of ${count(nodes.length, 'node')}; one that is unreachable for ${formatDuration(afterMs)} ${verb} fenced${ifOff}`;
     this.#reporter.say({ event: 'Watching', message });
     if (typeof before === 'object' && nowMs - before.since.getTime() >= afterMs)
@@ -164,48 +194,80 @@ class Watcher {
       sample,
       decisions.filter((one) => one.action === 'refuse'),
     );
-    for (const { node } of decisions.filter(({ action, node }) => action === 'wait' && node.isReady)) {
+    for (const { node } of decisions.filter(({ action, node }) => action === 'wait' && isWell(node))) {
       this.#pauses.delete(node.name);
       await this.#reporter.recovered(sample, node);
     }
     // One node in a round, because examining it outlasts the sample. Nodes take turns, so fences precede restarts.
     const dueMs = ({ name }: SampledNode) => this.#pauses.get(name)?.untilMs ?? 0;
-    const suspects = decisions.flatMap(({ action, node }) => (action === 'check' ? node : []));
-    const [node] = suspects.sort((a, b) => dueMs(a) - dueMs(b));
-    if (node === undefined || performance.now() < dueMs(node)) return;
-    const decision = await this.#examine(ctx, sample, node);
+    const suspects = decisions.filter((one) => one.action === 'check');
+    const [suspect] = suspects.sort((a, b) => dueMs(a.node) - dueMs(b.node));
+    if (suspect === undefined || performance.now() < dueMs(suspect.node)) return;
+    const { node, isBrief } = suspect;
+    const decision = await (isBrief ? this.#examineBriefly(ctx, sample, node) : this.#examine(ctx, sample, node));
     if (decision.action === 'refuse') await this.#reporter.refusals(sample, [{ ...decision, node }]);
     if (decision.action === 'unfence') this.#tasks.checks.makeDue();
   }
 
   async #examine(ctx: Context, sample: Sample, node: SampledNode): Promise<Decision> {
     let { failures } = this.#pauses.get(node.name) ?? { failures: 0 };
-    const resample = async (): Promise<Sample> => {
-      if (node.fault !== undefined) await this.#sampler.readDisks(ctx, sample);
-      return this.#sample();
-    };
     try {
       const evidence = await gatherEvidence(ctx, sample, node);
       this.#sampler.notePower(node.name, evidence.power);
-      const decision = decide(sample, node, evidence);
+      const decision = await this.#decideAndAct(ctx, { sample, node, evidence });
       if (decision.action === 'refuse' && decision.reason === 'busy') this.#sampler.noteBusy(node.name);
-      if (!isAction(decision)) return decision;
-      if (this.#options.isDryRun) {
-        await this.#reporter.wouldDo(sample, node, decision, evidence.switches[0]?.title);
-        return { action: 'wait' };
-      }
-      const done = await act(ctx, { reporter: this.#reporter, sample, node, evidence }, resample);
-      if (isAction(done)) failures = 0;
-      return done;
+      if (isAction(decision)) failures = 0;
+      return decision;
     } catch (error) {
-      throwIfAborted(ctx);
-      const why = firstLine(messageOf(error));
-      if (hasCode(error, 'LOCKED')) return { action: 'refuse', reason: 'other-run', why };
-      failures = Math.min(failures + 1, MAX_DOUBLINGS);
-      return { action: 'refuse', reason: 'failed', why };
+      const refusal = refusalFor(ctx, error);
+      if (refusal.reason === 'failed') failures = Math.min(failures + 1, MAX_DOUBLINGS);
+      return refusal;
     } finally {
       this.#pauses.set(node.name, { untilMs: performance.now() + RECHECK_MS * 2 ** failures, failures });
     }
+  }
+
+  /** A node gets one such attempt in an outage, which starts no pause: the regular examination must not come later. */
+  async #examineBriefly(ctx: Context, before: Sample, suspect: SampledNode): Promise<Decision> {
+    const { name } = suspect;
+    let isShared = false;
+    try {
+      const evidence = await gatherBriefEvidence(ctx, before, suspect);
+      // The checks record a device as wrong if it goes on to report "off".
+      if (evidence.signs.length > 0) this.#tasks.checks.makeDue();
+      const sample = await this.#settledSample(ctx, name);
+      const node = findByName(sample.nodes, name);
+      // Kubelets whose API server was on that machine are late for a while too.
+      isShared = node?.lateness === 'shared' && evidence.signs.length === 0;
+      if (node === undefined || !isSameCase(node, suspect)) return { action: 'wait' };
+      return await this.#decideAndAct(ctx, { sample, node, evidence });
+    } catch (error) {
+      return refusalFor(ctx, error);
+    } finally {
+      if (!isShared) this.#sampler.earlyPower.needsTimers(name);
+    }
+  }
+
+  /** Within about one renewal interval, each other node either renews its Lease or is late too. */
+  async #settledSample(ctx: Context, name: string): Promise<Sample> {
+    for (;;) {
+      const sample = await this.#sample();
+      if (findByName(sample.nodes, name)?.lateness !== 'first') return sample;
+      await sleep(SETTLE_MS, ctx);
+    }
+  }
+
+  async #decideAndAct(ctx: Context, { sample, node, evidence }: Omit<Case, 'reporter'>): Promise<Decision> {
+    const decision = decide(sample, node, evidence);
+    if (!isAction(decision)) return decision;
+    if (this.#options.isDryRun) {
+      await this.#reporter.wouldDo(sample, node, decision, evidence.switches[0]?.title);
+      return { action: 'wait' };
+    }
+    return act(ctx, { reporter: this.#reporter, sample, node, evidence }, async () => {
+      if (node.fault !== undefined) await this.#sampler.readDisks(ctx, sample);
+      return this.#sample();
+    });
   }
 
   async #release(): Promise<void> {

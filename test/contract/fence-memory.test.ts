@@ -11,11 +11,11 @@ import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { startApi } from '../helpers/api/kube-server.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
 
-const ROUNDS_PER_HOUR = 1_800;
-const WARM_UP_HOURS = 3;
-const HOURS = 7;
-/** One leaked entry for each request is about 200 KiB. */
-const MAX_KIB_PER_HOUR = 110;
+const ROUNDS_PER_HOUR = 3_600;
+const WARM_UP_HOURS = 2;
+const HOURS = 4;
+/** One leaked entry for each request is about 600 KiB. */
+const MAX_KIB_PER_HOUR = 220;
 
 const clock = vi.hoisted(() => ({ skip: async (_ms: number) => {} }));
 vi.mock('../../src/core/time/wait.ts', async (original) => ({
@@ -43,9 +43,11 @@ it('keeps its heap level', async () => {
     metadata: { name },
     status: { conditions: [{ type: 'Ready', status: 'True' }] },
   }));
+  const leases = items.map(({ metadata }) => ({ metadata }));
+  const lists: Record<string, object> = { nodes: { items }, leases: { items: leases } };
   const over = new AbortController();
   const ctx = { ...silentContext(), signal: over.signal };
-  const api = await startApi(ctx, ({ path }) => ({ body: path.endsWith('/nodes') ? { items } : {} }));
+  const api = await startApi(ctx, ({ path }) => ({ body: lists[path.split('/').at(-1) ?? ''] ?? {} }));
   onTestFinished(api.close);
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());

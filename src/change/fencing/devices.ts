@@ -10,6 +10,9 @@ import { type PowerSwitch, switchOnWith } from './switching.ts';
 /** These options cannot select another machine, so they can be corrected during an outage. */
 const ACCESS_OPTIONS = /^(username|login|identity_file|cipher|lanplus|ssl.*|retry_on|delay|.*_(timeout|wait))$/;
 
+/** IPMI and Redfish. A hypervisor reports "off" for a VM that has moved, and a PDU may feed one of two supplies. */
+const BMC_AGENT = /^fence_(ipmilan|ipmilanplus|idrac|ilo[345]|imm|redfish)$/;
+
 function deviceIdOf({ agent, options }: FenceDevice): string {
   const selecting = Object.entries(options).filter(([name]) => !ACCESS_OPTIONS.test(name));
   const text = JSON.stringify([agent, selecting.sort()]);
@@ -28,6 +31,7 @@ export function deviceSwitches(spec: ClusterSpec, name: string, driver?: PowerSw
       evidence: 'agent',
       title,
       deviceId: deviceIdOf(device),
+      measuresPower: BMC_AGENT.test(device.agent),
       status: async (ctx) => {
         const power = await readPower(ctx, spec, device);
         // The driver knows why a machine is off.

@@ -17,6 +17,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
+import { count } from '../../core/terminal/format.ts';
 import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { describeStall, stalledDisk } from '../../node/facts/disk-writes.ts';
@@ -24,6 +25,7 @@ import { servesApi } from '../../spec/types.ts';
 import { readBoot } from '../machine/boot.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { planWarning } from '../plan/warnings.ts';
+import { freeLeaderLeases } from './leader-leases.ts';
 import { powerSwitchesOf, trustedNow } from './power.ts';
 import { type Records, readRecords } from './records.ts';
 import { leaseSign, machineSigns, readHeartbeat, watchLease } from './signs-of-life.ts';
@@ -68,11 +70,15 @@ interface Connected {
   readonly kube: KubeClient;
 }
 
-export interface FenceReport {
+/** Both as `namespace/name`. */
+interface Released {
+  readonly deleted: readonly string[];
+  readonly freedLeases: readonly string[];
+}
+
+export interface FenceReport extends Released {
   readonly node: string;
   readonly evidence: FenceEvidence;
-  /** As `namespace/name`. */
-  readonly deleted: readonly string[];
 }
 
 /** Idempotent. Throws FENCE_REFUSED, FENCE_DEVICE_FAILED, KUBE_FAILED, API_UNREACHABLE, and what `confirm` throws. */
@@ -104,7 +110,7 @@ export async function fenceNode(
   if (isLocal) await isOffByDriver(ctx, fleet, name);
   else if (deadDisk === undefined) refuseAlive(name, [await leaseSign(kube, name, heartbeat)]);
   if (switches.length > 0) await cutPower(ctx, { fleet, kube }, node, { switches, hasAnswered: signs.length > 0 });
-  return { node: name, evidence, deleted: await releasePods(kube, name) };
+  return { node: name, evidence, ...(await releasePods(ctx, { fleet, kube }, name)) };
 }
 
 /** Deleting the pods needs the API after the power cut, and a control plane with a dead disk may still serve it. */
@@ -199,13 +205,21 @@ async function recordWithRetries(
   });
 }
 
-/** Taints the node of a machine that is off, and returns the pods that it has deleted. */
-export async function releasePods(kube: KubeClient, name: string): Promise<readonly string[]> {
+/** Taints the node of a machine that is off, frees its leader Leases, and deletes its pods. */
+export async function releasePods(ctx: Context, cluster: Connected, name: string): Promise<Released> {
+  const { kube } = cluster;
   await taintOutOfService(kube, await readNode(kube, name));
+  const freedLeases = await freeLeaderLeases(ctx, cluster, name);
   // Kubernetes would delete them too, but only once the node is NotReady, and then every 20 s (podgc).
   const stranded = await strandedPods(kube, name);
   await mapLimit(stranded, PARALLEL, (pod) => forceDelete(kube, pod));
-  return stranded.map(podName);
+  return { deleted: stranded.map(podName), freedLeases };
+}
+
+/** `2 pods deleted, 1 leader Lease freed` */
+export function describeReleased({ deleted, freedLeases }: Released): string {
+  const leases = freedLeases.length === 0 ? '' : `, ${count(freedLeases.length, 'leader Lease')} freed`;
+  return `${count(deleted.length, 'pod')} deleted${leases}`;
 }
 
 /** False if quorate does not control the machine's power. Throws FENCE_REFUSED if any of its processes runs. */

@@ -41,6 +41,7 @@ function driverSwitch(provider: MachineProvider, spec: ClusterSpec, machine: Mac
   return {
     evidence: 'driver',
     title: 'the driver of local machines',
+    measuresPower: true,
     status: async (ctx) => {
       const { state, detail, wasKilled } = findByName(await provider.status(ctx, spec), machine.name) ?? {};
       if (state === 'running' || detail !== undefined) return 'on';

@@ -1,7 +1,8 @@
 // Signs that a machine still runs. Their absence proves nothing: a network partition looks the same.
 
 import { isUnreachable } from '../../cluster/fencing/fence.ts';
-import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import type { ObjectOf } from '../../cluster/kube/kinds.ts';
 import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
@@ -15,8 +16,13 @@ import { KUBELET_PORT } from '../../spec/network/ports.ts';
 import probeKubeletPortScript from './probe-kubelet-port.sh';
 
 const CONNECT_SECONDS = 3;
+/** Long enough for a second SYN. */
+const BRIEF_SECONDS = 2;
 const ASK_DEADLINE_MS = 10_000;
+/** The exit code of timeout(1). */
+const TIMED_OUT = 124;
 
+export const NODE_LEASES = 'kube-node-lease';
 export const RENEWS_LEASE = 'its kubelet renews its Lease';
 
 /** The kubelet's Lease. */
@@ -25,19 +31,21 @@ export interface Heartbeat {
   readonly intervalMs: number;
 }
 
+function heartbeatOf({ spec }: ObjectOf<'Lease'>): Heartbeat {
+  // The kubelet renews it after a quarter of its duration.
+  return { renewedMs: new Date(spec?.renewTime ?? 0).getTime(), intervalMs: (spec?.leaseDurationSeconds ?? 40) * 250 };
+}
+
 /** Undefined if the node has no Lease. Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function readHeartbeat(kube: KubeClient, name: string): Promise<Heartbeat | undefined> {
-  try {
-    const { spec } = await kube.get('Lease', { namespace: 'kube-node-lease', name });
-    // The kubelet renews it after a quarter of its duration.
-    return {
-      renewedMs: new Date(spec?.renewTime ?? 0).getTime(),
-      intervalMs: (spec?.leaseDurationSeconds ?? 40) * 250,
-    };
-  } catch (error) {
-    if (httpStatus(error) === 404) return undefined;
-    throw error;
-  }
+  const lease = await unlessMissing(kube.get('Lease', { namespace: NODE_LEASES, name }));
+  return lease && heartbeatOf(lease);
+}
+
+/** By node. Throws KUBE_FAILED, API_UNREACHABLE. */
+export async function readHeartbeats(kube: KubeClient): Promise<ReadonlyMap<string, Heartbeat>> {
+  const { items } = await kube.list('Lease', { namespace: NODE_LEASES });
+  return new Map(items.map((lease) => [lease.metadata?.name ?? '', heartbeatOf(lease)]));
 }
 
 /** Compares two readings of the Lease, because the node's clock may be wrong. */
@@ -73,18 +81,44 @@ export async function machineSigns(
   node: ObservedNode,
   canSwitch: boolean,
 ): Promise<readonly string[]> {
-  const planes = fleet.controlPlanes.filter(({ name }) => name !== node.name && node.address !== '');
-  const probes = Promise.all(planes.map((plane) => probeKubeletPort(ctx, plane, node.address)));
+  const planes = probersOf(fleet, node);
+  const probes = Promise.all(planes.map((plane) => probeKubeletPort(ctx, plane, node.address, CONNECT_SECONDS)));
   // Commands reach a local machine even while it is partitioned or frozen, so its port must accept connections first.
   const login = fleet.provider
     ? probes.then((all) => (all.includes('accepts') ? logindSign(ctx, fleet, node.name) : undefined))
     : loginSign(ctx, fleet, node.name, ['true']);
   const [replies, ofLogin] = await Promise.all([probes, login]);
   const plane = planes[replies.findIndex((reply) => reply === 'responds' || (reply === 'accepts' && !canSwitch))];
-  return [ofLogin, plane && `${node.address} answers connections from ${plane.name}`].filter(
-    (sign) => sign !== undefined,
-  );
+  return [ofLogin, plane && portSign(node, plane)].filter((sign) => sign !== undefined);
 }
+
+/**
+ * For a machine that its device reports as off, so every reply counts. `witnesses`: how many control planes have
+ * probed it without a reply.
+ */
+export async function briefSigns(
+  ctx: Context,
+  fleet: Fleet,
+  node: ObservedNode,
+): Promise<{ readonly signs: readonly string[]; readonly witnesses: number }> {
+  const planes = probersOf(fleet, node);
+  const [replies, ofLogin] = await Promise.all([
+    Promise.all(planes.map((plane) => probeKubeletPort(ctx, plane, node.address, BRIEF_SECONDS))),
+    fleet.provider ? undefined : loginSign(ctx, fleet, node.name, ['true'], BRIEF_SECONDS * 1000),
+  ]);
+  const plane = planes[replies.findIndex((reply) => reply === 'responds' || reply === 'accepts')];
+  return {
+    signs: [ofLogin, plane && portSign(node, plane)].filter((sign) => sign !== undefined),
+    witnesses: replies.filter((reply) => reply === 'no-reply').length,
+  };
+}
+
+function probersOf({ controlPlanes }: Fleet, node: ObservedNode): readonly Machine[] {
+  return controlPlanes.filter(({ name }) => name !== node.name && node.address !== '');
+}
+
+const portSign = ({ address }: ObservedNode, { name }: Machine): string =>
+  `${address} answers connections from ${name}`;
 
 /** Stands in for an SSH login on a local machine: both hang if logind hangs. */
 function logindSign(ctx: Context, fleet: Fleet, name: string): Promise<string | undefined> {
@@ -111,15 +145,19 @@ async function loginSign(
   }
 }
 
-/** Runs on a control plane, which firewalls let through. A refused connection shows that the kernel runs. */
+/**
+ * Runs on a control plane, which firewalls let through. A refused connection shows that the kernel runs. Undefined if
+ * the probe itself has failed.
+ */
 async function probeKubeletPort(
   ctx: Context,
   plane: Machine,
   address: string,
-): Promise<'responds' | 'accepts' | undefined> {
+  seconds: number,
+): Promise<'responds' | 'accepts' | 'no-reply' | undefined> {
   const argv = [
     'timeout',
-    String(scaled(CONNECT_SECONDS)),
+    String(scaled(seconds)),
     'bash',
     '-c',
     probeKubeletPortScript,
@@ -131,7 +169,8 @@ async function probeKubeletPort(
     const options = { allowFailure: true, timeoutMs: ASK_DEADLINE_MS };
     const { exitCode, stdout, stderr } = await plane.exec(ctx, argv, options);
     if (exitCode === 0 || stderr.includes('Connection refused')) return 'responds';
-    return stdout.includes('connected') ? 'accepts' : undefined;
+    if (stdout.includes('connected')) return 'accepts';
+    return exitCode === TIMED_OUT || stderr.includes('No route to host') ? 'no-reply' : undefined;
   } catch (error) {
     throwIfAborted(ctx);
     if (!(error instanceof QuorateError) || error.code === 'HOST_TOOL_MISSING') throw error;

@@ -15,6 +15,8 @@ export interface PowerSwitch {
   readonly title: string;
   /** Only fence devices have an ID, and only they need trust. */
   readonly deviceId?: string;
+  /** It reads the power of the machine itself, so its "off" needs no wait. */
+  readonly measuresPower?: boolean;
   status(ctx: Context): Promise<Power>;
   /** Returns only once the switch reports "off". */
   off(ctx: Context): Promise<void>;
@@ -103,6 +105,9 @@ export async function switchOnWith(ctx: Context, [first, fallback]: readonly Pow
   await first.on(ctx);
   return `${fallback.title} and ${first.title}`;
 }
+
+/** It is off, and was not shut down as far as its switch knows. */
+export const hasLostPower = (power: PowerReading): boolean => power === 'off' || power === 'crashed';
 
 export function isOff(power: PowerReading): boolean {
   return power === 'off' || power === 'stopped' || power === 'crashed';

@@ -74,7 +74,7 @@ export async function writersLeft(ctx: Context, tools: Tools, name: string): Pro
  * six minutes. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED.
  */
 export async function releaseVolumes(ctx: Context, tools: Tools, name: string): Promise<void> {
-  await releasePods(await tools.kube(ctx), name);
+  await releasePods(ctx, { fleet: tools.fleet, kube: await tools.kube(ctx) }, name);
   const wait = { condition: `the volumes of ${name} are detached`, deadlineMs: DETACH_DEADLINE_MS, intervalMs: 1_000 };
   await waitFor(ctx, wait, async () => {
     const left = await collect(await tools.kube(ctx), 'VolumeAttachment', ({ spec }) =>

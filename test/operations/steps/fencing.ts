@@ -18,7 +18,7 @@ const attempt = (...args: readonly string[]) => quorate([...args, '-f', CLUSTER_
 
 async function expectNothingFenced({ switched }: RackDevices, { lines }: WatcherUnit): Promise<void> {
   expect(switched).toEqual([]);
-  expect(lines.filter((line) => / (PoweringOff|Fenced): /.test(line))).toEqual([]);
+  expect(lines.filter((line) => / (FoundOff|PoweringOff|Fenced): /.test(line))).toEqual([]);
   expect(await kubectl(['get', 'nodes', '-o', 'jsonpath={..taints[*].key}'])).not.toContain('out-of-service');
 }
 

@@ -71,6 +71,12 @@ export class Box {
   devicesDownMs?: number;
   isCordoned = false;
   isSeenOff = false;
+  isOffWhileLate = false;
+  lateness: WatchedNode['lateness'];
+  /** Its first device is a hypervisor. */
+  isVirtual = false;
+  /** A watcher has accepted its device's "off" without a wait. */
+  isFoundOff = false;
   readonly bmc: Device = { mode: 'ok', checkedMs: -Infinity };
   readonly pdu: Device = { mode: 'ok', checkedMs: -Infinity };
   isOutletOn = true;
@@ -175,7 +181,7 @@ export class World {
       const first = decide(situation, node);
       if (isAction(first)) throw new Error(`${first.action} without evidence`);
       if (first.action === 'wait' && node.isReady) box.refused = [];
-      const evidence = first.action === 'check' ? await this.#evidence(box) : undefined;
+      const evidence = first.action === 'check' ? await this.#evidence(box, first.isBrief) : undefined;
       const decision = decide(situation, node, evidence);
       if (decision.action === 'refuse') box.refused.push(decision.reason);
       if (evidence === undefined || !isAction(decision)) continue;
@@ -212,6 +218,10 @@ export class World {
         step();
         await switchOff(ctx, box.name, switches);
       },
+      recordFoundOff: async () => {
+        step();
+        box.isFoundOff = true;
+      },
       taint: async (restarts) => {
         step();
         this.#did('taint', box);
@@ -220,7 +230,7 @@ export class World {
       },
       switchOn: async () => {
         step();
-        await switchOnWith(ctx, this.#trusted(box));
+        await switchOnWith(ctx, this.trusted(box));
       },
       unfence: async () => {
         step();
@@ -245,16 +255,29 @@ export class World {
       if (to === 'on') box.boot();
       else Object.assign(box, { state: 'off', offBy: 'watcher', isOutletOn: id !== 'pdu' });
     };
-    return { evidence: 'agent', title: id, deviceId: id, status, off: () => set('off'), on: () => set('on') };
+    const measuresPower = id === 'bmc' && !box.isVirtual;
+    return {
+      evidence: 'agent',
+      title: id,
+      deviceId: id,
+      measuresPower,
+      status,
+      off: () => set('off'),
+      on: () => set('on'),
+    };
   }
 
-  #trusted(box: Box): readonly PowerSwitch[] {
+  trusted(box: Box): readonly PowerSwitch[] {
     const lastReadyMs = this.nowMs - Math.max(box.silentMs, box.notReadyMs);
     return trustedSwitches([this.#switch(box, 'bmc'), this.#switch(box, 'pdu')], box.seenOn, lastReadyMs);
   }
 
+  nodes(): readonly WatchedNode[] {
+    return this.boxes.map((box) => this.#node(box));
+  }
+
   #situation(): Situation {
-    const watched = this.boxes.map((box) => this.#node(box));
+    const watched = this.nodes();
     const symptoms = watched
       .filter((node) => !isDownOnPurpose(node))
       .map(({ name, bootId, isReady }) => ({
@@ -280,9 +303,11 @@ export class World {
       refused,
       unplannedBootMs,
       devicesDownMs,
-      control: this.#trusted(box).length === 0 ? 'untrusted' : 'off-and-on',
+      control: this.trusted(box).length === 0 ? 'untrusted' : 'off-and-on',
       rebootMs: box.reboot?.atMs,
       isSeenOff: box.isSeenOff,
+      isOffWhileLate: box.isOffWhileLate,
+      lateness: box.lateness,
       isReady: !box.isUnreachable && !box.isNotReady,
       unreachableMs: box.isUnreachable ? box.silentMs - GRACE_MS : undefined,
       bootId: `boot-${box.reportedBoots}`,
@@ -292,10 +317,11 @@ export class World {
     };
   }
 
-  async #evidence(box: Box): Promise<Evidence & Responding> {
+  async #evidence(box: Box, isBrief = false): Promise<Evidence & Responding> {
     const voters = this.boxes.filter(({ isWorker }) => !isWorker).map(({ name, votes }) => ({ name, up: votes }));
     return {
-      ...(await firstResponding(ctx, this.#trusted(box))),
+      ...(await firstResponding(ctx, this.trusted(box).slice(0, isBrief ? 1 : undefined))),
+      ...(isBrief && { witnesses: this.boxes.filter((one) => one !== box && !one.isWorker && one.answers).length }),
       noQuorum: this.isWatcherCutOff || !this.hasQuorum() ? 'no quorum' : undefined,
       otherRun: this.isOtherRun ? 'up' : undefined,
       votes: { voters, learners: [], plannedDown: [] },

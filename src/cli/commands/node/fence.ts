@@ -1,7 +1,12 @@
 import { createHash } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { changeCluster } from '../../../change/engine/change-cluster.ts';
-import { type FenceOptions, type FenceReport, fenceNode } from '../../../change/fencing/fence-node.ts';
+import {
+  describeReleased,
+  type FenceOptions,
+  type FenceReport,
+  fenceNode,
+} from '../../../change/fencing/fence-node.ts';
 import { confirmHint } from '../../../change/fencing/switching.ts';
 import { openFleet } from '../../../change/open/open-fleet.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
@@ -31,7 +36,7 @@ const OFF_AFTER_SECONDS = 10;
 export const command: CommandDefinition = {
   kind: 'NodeFence',
   description:
-    'Gives a dead node the out-of-service taint and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, a fence device that a watcher has checked, powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused, unless its disk takes no writes and quorate can switch it off. With --watch it runs until it is stopped, and asks nothing: it switches the machine of an unreachable node off, fences the node, switches the machine on, and unfences the node when it is back (-o json: one document per line).',
+    'Gives a dead node the out-of-service taint, frees its leader Leases and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, a fence device that a watcher has checked, powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused, unless its disk takes no writes and quorate can switch it off. With --watch it runs until it is stopped, and asks nothing: it switches the machine of an unreachable node off, fences the node, switches the machine on, and unfences the node when it is back (-o json: one document per line).',
   examples: [
     ['quorate node fence worker1', ''],
     ['quorate node fence worker1 --confirm worker1', 'you have seen that it is off'],
@@ -48,7 +53,7 @@ export const command: CommandDefinition = {
     new Option('-w, --watch', 'fence and restart every machine that dies or hangs'),
     new Option(
       '--after <duration>',
-      `with --watch: how long a node must be unreachable (default: ${DEFAULT_AFTER_SECONDS}s, or ${OFF_AFTER_SECONDS}s if it is off)`,
+      `with --watch: how long a node must be unreachable (default: ${DEFAULT_AFTER_SECONDS}s, or ${OFF_AFTER_SECONDS}s if it is off, or no wait if its BMC says so)`,
     ).argParser(parseDuration),
     new Option('--dry-run', 'with --watch: only report'),
   ],
@@ -152,9 +157,10 @@ async function watch(session: Session, flags: FenceFlags): Promise<number> {
   return 0;
 }
 
-function renderFence({ node, deleted }: FenceReport, { style, glyphs }: Theme): string {
+function renderFence(report: FenceReport, { style, glyphs }: Theme): string {
+  const { node } = report;
   return [
-    `${style.green(glyphs.ok)} fenced ${node}: ${count(deleted.length, 'pod')} deleted`,
+    `${style.green(glyphs.ok)} fenced ${node}: ${describeReleased(report)}`,
     `  when it has booted again: ${style.cyan(`quorate node unfence ${node}`)}`,
   ].join('\n');
 }

@@ -67,11 +67,22 @@ describe('a fence', () => {
       node: 'w1',
       evidence: 'operator',
       deleted: ['shop/db-0'],
+      freedLeases: [],
     });
     expect(cluster.api.log).toEqual([
       'w1: set taint',
       'delete db-0 {"gracePeriodSeconds":0,"preconditions":{"uid":"db-0"}}',
     ]);
+  });
+
+  it('frees the leader Lease of a pod before its replacement can start', async () => {
+    const { cluster, ctx, tools } = await withDeadWorker();
+    const spec = { holderIdentity: 'db-0', leaseDurationSeconds: 15, renewTime: new Date().toISOString() };
+    const metadata = { namespace: 'shop', name: 'db' };
+    cluster.objects.add({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec });
+    expect((await fenceNode(ctx, tools, 'w1', agree)).freedLeases).toEqual(['shop/db']);
+    const writes = cluster.api.requests.filter((request) => !request.startsWith('GET '));
+    expect(writes.map((request) => request.split('/').at(-2))).toEqual(['nodes', 'leases', 'pods']);
   });
 
   it.each<[string, (cluster: SimulatedCluster) => unknown]>([
