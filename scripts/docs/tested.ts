@@ -149,7 +149,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`machine stop` of a whole cluster': { ssh: `${life('shutdown')} ${outages('shutdown-late')}`, never: 'a real UPS' },
   'a move to another subnet': { ssh: `${outages('move-site')} clusters/move`, never: 'Cilium, or dual stack' },
   '`node fence --watch`': {
-    ssh: `${life('power-cut')} ${outages('fence-disk')} ${faults('fence-lie fence-pdu fence-all-disks')}`,
+    ssh: `${life('power-cut')} clusters/fast-fence ${outages('fence-disk')} ${faults('fence-lie fence-pdu fence-all-disks')}`,
     never: 'a real BMC, PDU or hypervisor',
   },
   'refusals with the API down, or a blocked etcd port': { ssh: changes('forbidden-edit reboot-leader') },

@@ -44,8 +44,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/endpoint': 'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/adopt adopt/tutorial',
   'src/change/engine/saved': 'clusters/pipeline',
   'src/change/etcd': `${CHANGES} ${PHASES} ${ON_MACHINES}`,
-  'src/fence-watcher': `life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher main ${ON_MACHINES}`,
-  'src/change/fencing': `clusters/cut-off-worker life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher main ${ON_MACHINES}`,
+  'src/fence-watcher': `life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher clusters/fast-fence main ${ON_MACHINES}`,
+  'src/change/fencing': `clusters/cut-off-worker life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher clusters/fast-fence main ${ON_MACHINES}`,
   'src/change/files/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/files/host': 'life clusters/host-files',
   'src/change/kubeadm':

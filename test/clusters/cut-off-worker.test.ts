@@ -1,6 +1,5 @@
 // A worker loses its link, and keeps its power and its storage. No command may start a second PostgreSQL on a guess.
 // Each test needs the one before it.
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
@@ -11,16 +10,18 @@ import { clusterFile, type Machine } from '../support/clusters.ts';
 import { breakLink, type Mend } from '../support/faults/link-faults.ts';
 import { BMC_PASSWORD } from '../support/fencing/bmc.ts';
 import { PASSWORD_FILE, type RackDevices, startRackDevices } from '../support/fencing/rack-devices.ts';
+import { countServers } from '../support/fencing/servers.ts';
 import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { San } from '../support/san/driver.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 
 const CLUSTER = 'e2e-cut-off';
+const RACK = 'cut-hosts';
 const FILE = clusterFile(CLUSTER);
 const WORKERS = ['w1', 'w2'];
 const PORT = 30_432;
-const hosts = useSshHosts('cut-hosts', '10.93.44', { workers: 2, installedFor: CLUSTER });
+const hosts = useSshHosts(RACK, '10.93.44', { workers: 2, installedFor: CLUSTER });
 const { rack } = hosts;
 const san = new San(rack, (host) => rack.machine(host).address);
 let devices: RackDevices;
@@ -48,21 +49,6 @@ function configure(hasDevices: boolean, without?: string): void {
   clusterFile(CLUSTER, { machines });
 }
 
-/** The hosts share this kernel, and each container has its own PID namespace. */
-function countServers(): number {
-  const namespaces = readdirSync('/proc').flatMap((pid) => {
-    try {
-      const isServer = readFileSync(`/proc/${pid}/comm`, 'utf8') === 'postgres\n';
-      return isServer && readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes('cut-hosts')
-        ? readlinkSync(`/proc/${pid}/ns/pid`)
-        : [];
-    } catch {
-      return [];
-    }
-  });
-  return new Set(namespaces).size;
-}
-
 const databaseNode = () => kubectl(['get', 'pod', 'db-0', '-o', 'jsonpath={.spec.nodeName}']);
 
 async function untilWrittenOn(node: string): Promise<void> {
@@ -80,7 +66,7 @@ async function expectRefused(args: readonly string[], confirm: string): Promise<
   process.stdout.write(`$ quorate ${args.join(' ')}\n${stderr.split('\n').slice(-8).join('\n')}\n`);
   expect(stderr).toContain('default/db-0 can run twice');
   expect(stderr).toMatch(new RegExp(`then run: quorate -f \\S+ ${args.join(' ')} --confirm ${confirm}\n`));
-  expect([exitCode, countServers(), devices.switched.at(-1)?.includes('off') ?? false]).toEqual([3, 1, false]);
+  expect([exitCode, countServers(RACK), devices.switched.at(-1)?.includes('off') ?? false]).toEqual([3, 1, false]);
 }
 
 beforeAll(async () => {
@@ -108,7 +94,7 @@ beforeAll(async () => {
   await kubectl(['uncordon', 'w2']);
   client = new DatabaseClient(rack.machine('cp1').address, PORT);
   sampler = setInterval(() => {
-    mostServers = Math.max(mostServers, countServers());
+    mostServers = Math.max(mostServers, countServers(RACK));
   }, 250);
   // A watcher has checked the devices, and does not run any more.
   const watcher = start(['node', 'fence', '--watch', '-f', FILE]);

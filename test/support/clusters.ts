@@ -143,6 +143,7 @@ const CLUSTERS = {
     { ...BEHIND_BALANCER, ...NO_WORKERS },
     { controlPlaneEndpoint: '10.84.0.41:6443' },
   ],
+  'e2e-fast-fence': ['10.93.46', SSH, { storage: { local: true } }],
   'e2e-fence': ['10.93.42', { ...SSH, controlPlanes: 1 }],
   'e2e-move': ['10.93.31', { ...SSH, workers: 1 }],
   'e2e-offline': ['10.93.2', { ...SSH, ...SMALL, kubernetesVersion: PREVIOUS_MINOR }, { storage: { local: true } }],

@@ -1,11 +1,19 @@
 // The database's host loses power, with and without the fence watcher. Its BMC keeps its standby power.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { V1Node, V1Pod, V1VolumeAttachment } from '../../../src/cluster/kube/api-types.ts';
+import type { V1Node } from '../../../src/cluster/kube/api-types.ts';
+import { silentContext } from '../../../src/core/context.ts';
 import { CLUSTER_FILE, quorate } from '../../support/cli.ts';
+import {
+  podMoments,
+  renderTimeline,
+  type Sources,
+  volumeMoments,
+  watcherMoments,
+} from '../../support/fencing/timeline.ts';
 import type { WatcherUnit } from '../../support/hosts/management-host.ts';
 import { rack } from '../../support/hosts/site.ts';
-import { get, kubectl, type List } from '../../support/kubectl.ts';
+import { get, kubectl } from '../../support/kubectl.ts';
 import { until } from '../../support/wait.ts';
 import { DATABASE, databaseNode } from '../applications/database.ts';
 import { san } from '../applications/san.ts';
@@ -27,10 +35,8 @@ export const powerCut: Step = {
       await withoutPower(host, async (cutMs) => {
         await watcher.logs(new RegExp(`${host} Fenced: `));
         await withVolumeNews(database.untilWritten());
-        print(`PostgreSQL writes on another host ${secondsSince(cutMs)} after the power cut; the goal is 90 s`);
+        print(await timelineOf(host, cutMs, watcher, database.lastWriteMs));
         expect(await san.mountedOn(DATABASE)).toEqual([await databaseNode()]);
-        for (const [what, time] of await milestones(host, watcher))
-          print(`  ${time === undefined ? '?' : Math.round((Date.parse(time) - cutMs) / 1000)} s: ${what}`);
         await database.expectNothingLost();
       });
       await watcher.logs(new RegExp(`${host} Unfenced: `));
@@ -87,20 +93,15 @@ async function readyCondition(host: string) {
   return status?.conditions?.find(({ type }) => type === 'Ready');
 }
 
-/** Read afterwards, so that no polling slows the failover. The times are whole seconds. */
-async function milestones(host: string, { lines }: WatcherUnit): Promise<readonly [string, string | undefined][]> {
-  const logged = (event: string) => lines.find((line) => line.includes(` ${host} ${event}: `))?.split(' ')[0];
-  const { status } = await get<V1Pod>('pod', `${DATABASE}-0`);
-  const reached = (wanted: string) => status?.conditions?.find(({ type }) => type === wanted)?.lastTransitionTime;
-  const { items } = await get<List<V1VolumeAttachment>>('volumeattachments');
-  const attachment = items.find(({ spec }) => spec.source.persistentVolumeName === DATABASE);
-  return [
-    ['Kubernetes marks the node unreachable', (await readyCondition(host))?.lastTransitionTime],
-    ['the watcher has waited, and has found no sign of life', logged('PoweringOff')],
-    ['the BMC has confirmed "off", and the node is fenced', logged('Fenced')],
-    ['the new pod is scheduled', reached('PodScheduled')],
-    ['the volume is detached, and its attachment is requested', attachment?.metadata?.creationTimestamp],
-    ['the volume is mounted, and the container runs', status?.containerStatuses?.[0]?.state?.running?.startedAt],
-    ['the pod is ready', reached('Ready')],
-  ];
+async function timelineOf(host: string, cutMs: number, { lines }: WatcherUnit, rowMs: number): Promise<string> {
+  const sources: Sources = {
+    kubectl,
+    run: async (name, argv) => (await rack.console(name).exec(silentContext(), argv)).stdout,
+  };
+  return renderTimeline(cutMs, [
+    ...watcherMoments(lines, host),
+    ...(await podMoments(sources, `${DATABASE}-0`)),
+    ...(await volumeMoments(sources, DATABASE, await databaseNode(), cutMs)),
+    ['PostgreSQL acknowledges a row', rowMs],
+  ]);
 }

@@ -21,6 +21,8 @@ export interface RackDevices {
   settingsOf(name: string): object;
   /** In order: `w1 off by BMC`, `w1 on by PDU`. */
   readonly switched: readonly string[];
+  /** From now on, the BMC of this host is the one that always reports "off". */
+  lieAbout(name: string | undefined): void;
   /** The host and its BMC are dead until the outlet is switched off and on. */
   tripPowerSupply(name: string): Promise<void>;
   stop(): Promise<void>;
@@ -33,6 +35,7 @@ export async function startRackDevices(
 ): Promise<RackDevices> {
   const ip = rack.machine('cp1').address.replace(/\d+$/, '1');
   const switched: string[] = [];
+  let liar = lying;
   const bmcs = new Map<string, Bmc>();
   const turns = new Semaphore(1);
   const setPower = (name: string, isOn: boolean, device: string) => {
@@ -41,7 +44,7 @@ export async function startRackDevices(
   };
   for (const name of names) {
     const chassis: Chassis = {
-      isOn: async () => name !== lying && (await rack.isOn(name)),
+      isOn: async () => name !== liar && (await rack.isOn(name)),
       set: (isOn) => setPower(name, isOn, 'BMC'),
     };
     bmcs.set(name, await startBmc(chassis, ip));
@@ -71,6 +74,9 @@ export async function startRackDevices(
         fallback: device('fence_apc', { username: 'apc', ipport: pdu.port, plug: names.indexOf(name) + 1 }),
       }),
     }),
+    lieAbout: (name) => {
+      liar = name;
+    },
     tripPowerSupply: async (name) => {
       bmcs.get(name)?.pause(true);
       await rack.cutPower(name);

@@ -6,7 +6,7 @@ import { execa } from 'execa';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { exists } from '../../../src/core/files/file.ts';
+import { exists, readTextOrUndefined } from '../../../src/core/files/file.ts';
 import { stateDir } from '../../../src/core/files/paths.ts';
 import { allCgroups } from '../../../src/machines/local/cgroups.ts';
 import { ensureNat } from '../../../src/machines/local/firewall.ts';
@@ -87,6 +87,25 @@ export class Rack {
 
   async cgroups(name: string): Promise<readonly string[]> {
     return allCgroups(await readHostFacts(), this.#spec.name, this.machine(name).name);
+  }
+
+  /** Meanwhile the host's processes get a thousandth of a CPU, as under a load that this host could not afford. */
+  async whileStarved(name: string, work: () => Promise<unknown>): Promise<void> {
+    const limits = { 'cpu.max': '1000 1000000', 'cpu.cfs_period_us': '1000000', 'cpu.cfs_quota_us': '1000' };
+    const before: (readonly [path: string, value: string])[] = [];
+    try {
+      for (const directory of await this.cgroups(name))
+        for (const [file, limit] of Object.entries(limits)) {
+          const value = await readTextOrUndefined(join(directory, file));
+          if (value === undefined) continue;
+          before.unshift([join(directory, file), value]);
+          await writeFile(join(directory, file), limit);
+        }
+      if (before.length === 0) throw new Error(`${name} has no cgroup of the CPU controller`);
+      await work();
+    } finally {
+      for (const [path, value] of before) await writeFile(path, value);
+    }
   }
 
   /** Removes what an earlier run left, and makes the network. */
