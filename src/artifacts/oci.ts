@@ -237,15 +237,45 @@ async function readJson(file: FileHandle, entry: string): Promise<unknown> {
   return JSON.parse(String(await readEntry(file, entry)));
 }
 
-async function readEntry(file: FileHandle, wanted: string): Promise<Buffer | undefined> {
+/** Where an entry's content lies in the archive. */
+interface Span {
+  readonly name: string;
+  readonly position: number;
+  readonly size: number;
+}
+
+async function* spansOf(file: FileHandle): AsyncGenerator<Span> {
   for (let position = 0; ; ) {
     const header = await readAt(file, position, BLOCK);
     const name = header.toString('latin1', 0, 100).replace(/\0.*$/s, '');
-    if (name === '') return undefined;
+    if (name === '') return;
     const size = Number.parseInt(header.toString('latin1', 124, 136), 8);
-    if (name === wanted) return await readAt(file, position + BLOCK, size);
+    yield { name, position: position + BLOCK, size };
     position += BLOCK + Math.ceil(size / BLOCK) * BLOCK;
   }
+}
+
+async function readEntry(file: FileHandle, wanted: string): Promise<Buffer | undefined> {
+  for await (const { name, position, size } of spansOf(file)) if (name === wanted) return readAt(file, position, size);
+  return undefined;
+}
+
+/** A blob, or the few bytes between two. */
+export type ArchivePart = { readonly sha256: string; readonly sizeBytes: number } | Buffer;
+
+/** The whole archive, in order. Undefined if it cannot be read, or has no blob. */
+export async function splitArchive(path: string): Promise<readonly ArchivePart[] | undefined> {
+  return await readArchive(path, async (file) => {
+    const parts: ArchivePart[] = [];
+    let end = 0;
+    for await (const { name, position, size } of spansOf(file)) {
+      const [, sha256] = /^blobs\/sha256\/(\w+)$/.exec(name) ?? [];
+      if (sha256 === undefined) continue;
+      parts.push(await readAt(file, end, position - end), { sha256, sizeBytes: size });
+      end = position + size;
+    }
+    return end === 0 ? undefined : [...parts, await readAt(file, end, (await file.stat()).size - end)];
+  });
 }
 
 async function readAt(file: FileHandle, position: number, length: number): Promise<Buffer> {

@@ -70,6 +70,11 @@ export function writeInputArgv(path: string, mode: number, sha256 = ''): readonl
   return ['sh', '-c', UPLOAD_SCRIPT, 'upload', absolute(path), mode.toString(8), nonce, ...(sha256 ? [sha256] : [])];
 }
 
+export async function sha256On(ctx: Context, machine: Pick<Machine, 'exec'>, path: string): Promise<string> {
+  const { stdout } = await machine.exec(ctx, ['sha256sum', '--', path], { timeoutMs: UPLOAD_DEADLINE_MS });
+  return /[0-9a-f]{64}/.exec(stdout)?.[0] ?? '';
+}
+
 export async function syncDisksVia(exec: Exec, ctx: Context): Promise<void> {
   await exec(ctx, ['sh', '-c', SYNC_SCRIPT, 'sync-disks'], { timeoutMs: SYNC_DEADLINE_MS });
 }

@@ -78,6 +78,8 @@ export const UPGRADING_ETCD_PATH = '/etc/quorate/upgrading-etcd';
 export const STOPPED_MANIFEST_PREFIX = '/etc/quorate/stopped-';
 /** The new programs and the rollback state of such an upgrade. */
 export const KUBEADM_STATE_DIR = '/var/lib/quorate/kubeadm';
+/** The binaries and packages of the versions that a kubeadm host is about to get. */
+export const KUBEADM_STAGE_DIR = `${KUBEADM_STATE_DIR}/new`;
 /** The complete cluster.yaml, on every control plane and in every backup. */
 export const CLUSTER_FILE_PATH = '/etc/quorate/cluster.yaml';
 /** The machines of the cluster: `name address`, one a line. */

@@ -16,7 +16,7 @@ export const LOCAL_DIFFERENCES = {
   },
   software: {
     local: 'a new machine starts with packages, binaries and images on its disk',
-    ssh: 'quorate installs them, as it does for any later change of a local machine',
+    ssh: 'quorate installs them, as it does for any later change of a local machine, and stages binaries before a drain',
     reason: 'machines share one copy, and start faster',
   },
   kernel: {

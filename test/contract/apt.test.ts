@@ -4,7 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { installWithApt, releasesIn, stageKubeadm, whyNotInstallable } from '../../src/change/kubeadm/apt.ts';
+import {
+  downloadWithApt,
+  installWithApt,
+  releasesIn,
+  STAGED_PACKAGES,
+  stageKubeadm,
+  whyNotInstallable,
+} from '../../src/change/kubeadm/apt.ts';
 import { textFile } from '../../src/change/kubeadm/host.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
@@ -131,6 +138,18 @@ describe.each(['bookworm', 'trixie'])('%s', (suite) => {
     });
     await sh('echo "deb file:/nowhere /" > /etc/apt/sources.list');
     expect(await releases()).toHaveLength(2);
+  });
+
+  it('installs downloaded packages without fetching them again', async () => {
+    // apt would read the packages of a file: source where they are.
+    const planned = [textFile(LIST, SOURCE.replace('file:', 'copy:'))];
+    await sh(`sed -i s/v1.37/v1.36/ ${LIST}`);
+    await downloadWithApt(ctx, host, WANTED, planned);
+    expect(await sh(`command -v kubeadm || grep -o v1.36 ${LIST}`)).toBe('v1.36');
+    await sh(`echo "$1" > ${LIST}; mv ${REPOSITORY}/kubeadm_1.37.3* /tmp`, planned[0]?.content ?? '');
+    await installWithApt(ctx, host, WANTED, []);
+    expect(await sh('kubeadm')).toBe('kubeadm_1.37.3-1.1');
+    await sh(`mv /tmp/kubeadm_1.37.3* ${REPOSITORY}; rm -r ${STAGED_PACKAGES}; dpkg --purge kubeadm`);
   });
 
   it('removes a listed package whose script fails, so that others can be installed', async () => {

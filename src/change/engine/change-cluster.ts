@@ -32,6 +32,7 @@ import { recorded } from '../records/journal.ts';
 import { withOperatorLock } from '../records/operator-lock.ts';
 import { RunDescription } from '../records/run-description.ts';
 import { requireBundledPackages } from '../software/packages.ts';
+import { withLeftCopies } from '../software/staging.ts';
 import { courierOf } from '../software/transfer/courier.ts';
 import { type Agreement, agreeTo, type ConfirmPlan, hasMore } from './agreement.ts';
 import { type ApplyResult, applyPhases } from './apply.ts';
@@ -374,7 +375,7 @@ function run(
         beforeSteps: (phase, steps, now) => hold?.checkPhase(alone, { fleet, observed: now }, { phase, steps }),
       }),
     );
-    await courierOf(fleet).clear(alone);
+    await courierOf(fleet).clear(alone, withLeftCopies(observed));
     return { ...applied, agreed: confirmed };
   });
 }

@@ -6,7 +6,7 @@ import { aptInstall } from '../../core/package-hints.ts';
 import { type AptProblem, repositoryProblem } from '../../machines/apt/repositories.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Layout } from '../../node/facts/layout.ts';
-import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
+import { KUBEADM_STAGE_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import { readFiles, runWithFiles, type TextFile } from './host.ts';
 import aptScript from './scripts/apt.sh';
@@ -14,8 +14,9 @@ import describeScript from './scripts/describe-software.sh';
 import reportAptExitScript from './scripts/report-apt-exit.sh';
 
 /** The next version's kubeadm, which upgrades a machine before the packages change. */
-export const STAGED_KUBEADM = `${KUBEADM_STATE_DIR}/new/kubeadm`;
-const APT_SCRIPT = renderScript(aptScript, { STAGED_KUBEADM, LOCK_DEADLINE_SECONDS: 300 });
+export const STAGED_KUBEADM = `${KUBEADM_STAGE_DIR}/kubeadm`;
+export const STAGED_PACKAGES = `${KUBEADM_STAGE_DIR}/packages`;
+const APT_SCRIPT = renderScript(aptScript, { STAGED_PACKAGES, LOCK_DEADLINE_SECONDS: 300 });
 const RUNTIME_UNITS: Readonly<Record<string, string>> = {
   containerd: 'containerd',
   'cri-o': 'crio',
@@ -87,10 +88,20 @@ async function runApt(
   host: Machine,
   args: readonly string[],
   sources: readonly TextFile[],
-  { hold = '', lacks = (output: string): boolean => NOT_LISTED.test(output) } = {},
+  { hold = '', target = '', lacks = (output: string): boolean => NOT_LISTED.test(output) } = {},
 ): Promise<{ readonly output: string; readonly problem?: AptProblem }> {
   const files = sources.map((file) => ({ ...file, path: `root${file.path}` }));
-  const argv = [...WITH_WHOLE_OUTPUT, 'env', `HOLD=${hold}`, 'sh', '-c', APT_SCRIPT, 'apt', ...args];
+  const argv = [
+    ...WITH_WHOLE_OUTPUT,
+    'env',
+    `HOLD=${hold}`,
+    `TARGET=${target}`,
+    'sh',
+    '-c',
+    APT_SCRIPT,
+    'apt',
+    ...args,
+  ];
   const whole = ctx.redactor.redact(await runWithFiles(ctx, host, 'apt-get', argv, files));
   const output = whole.replace(/^update: .*\n?/gm, '').trim();
   const hint = `fix apt's error, then run the same command again: quorate machine shell ${host.name}`;
@@ -149,8 +160,19 @@ export async function stageKubeadm(
   host: Machine,
   wanted: string,
   sources: readonly TextFile[],
+  target: string = STAGED_KUBEADM,
 ): Promise<void> {
-  await mustRunApt(ctx, host, ['kubeadm', wanted], sources);
+  await mustRunApt(ctx, host, ['kubeadm', wanted], sources, { target });
+}
+
+/** For a later installWithApt. The host's sources and packages stay as they are. */
+export async function downloadWithApt(
+  ctx: Context,
+  host: Machine,
+  wanted: readonly string[],
+  sources: readonly TextFile[],
+): Promise<void> {
+  await mustRunApt(ctx, host, ['download', ...wanted], sources);
 }
 
 export async function installWithApt(

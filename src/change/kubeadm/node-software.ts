@@ -1,18 +1,15 @@
 // Gives a new host kubeadm, the kubelet and a runtime the way an existing node has them.
 
-import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { workDir } from '../../core/files/paths.ts';
-import { createScratchDir } from '../../core/files/scratch.ts';
 import { dnfInstall } from '../../core/package-hints.ts';
 import { KUBERNETES_REPOSITORY } from '../../machines/apt/repositories.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { UPLOAD_DEADLINE_MS } from '../../machines/remote-files.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import runInShellScript from '../../node/scripts/run-in-shell.sh';
 import { renderScript } from '../../node/scripts/script.ts';
+import { copyProgram } from '../software/transfer/programs.ts';
 import {
   describeSoftware,
   type Group,
@@ -205,7 +202,8 @@ export async function installSoftware(
   // Settings first: once the runtime is there, a resumed run takes its settings for the owner's.
   await writeFiles(ctx, host, [...work.sources, ...work.settings]);
   if (work.packages.length + work.held.length > 0) await installWithApt(ctx, host, work.packages, work.held);
-  await copyPrograms(ctx, source, host, work.programs);
+  // The runtime and kubeadm come first in the list, and show a resumed run that their group is complete.
+  for (const path of work.programs.toReversed()) await copyProgram(ctx, fleet, source, host, path);
   const { layout } = model.facts;
   const kernel = work.settings.map(({ path }) => path).sort();
   const args = [
@@ -214,19 +212,4 @@ export async function installSoftware(
     work.hasNewRuntime ? 'restart' : 'start',
   ];
   await host.exec(ctx, ['sh', '-c', START_SCRIPT, 'start', ...args, ...kernel], { timeoutMs: 180_000 });
-}
-
-async function copyPrograms(ctx: Context, from: Machine, to: Machine, paths: readonly string[]): Promise<void> {
-  if (paths.length === 0) return;
-  const scratch = await createScratchDir(workDir(), 'programs');
-  try {
-    // The runtime and kubeadm come first in the list, and show a resumed run that their group is complete.
-    for (const path of [...paths].reverse()) {
-      const local = join(scratch.path, 'program');
-      await from.exec(ctx, ['cat', path], { stdoutFile: local, timeoutMs: UPLOAD_DEADLINE_MS });
-      await to.upload(ctx, local, path, 0o755);
-    }
-  } finally {
-    await scratch.remove();
-  }
 }

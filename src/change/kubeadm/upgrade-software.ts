@@ -1,4 +1,5 @@
 // Gives a node another version of kubeadm, the kubelet and kubectl, the way that it got the present one.
+import { dirname } from 'node:path/posix';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import { discoverRelease } from '../../artifacts/releases/learn.ts';
@@ -6,11 +7,22 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { readArch } from '../../machines/commands.ts';
 import type { Machine } from '../../machines/machine.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { InstalledProgram, Layout } from '../../node/facts/layout.ts';
-import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
+import { KUBEADM_STAGE_DIR, UPGRADING_PATH } from '../../node/paths.ts';
+import { deleteCommand } from '../../node/scripts/delete.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { putProgram } from '../software/transfer/programs.ts';
-import { describeSoftware, installWithApt, STAGED_KUBEADM, stageKubeadm, whyNotInstallable } from './apt.ts';
+import { type Need, requireRoom } from '../software/transfer/room.ts';
+import {
+  describeSoftware,
+  downloadWithApt,
+  installWithApt,
+  STAGED_KUBEADM,
+  STAGED_PACKAGES,
+  stageKubeadm,
+  whyNotInstallable,
+} from './apt.ts';
 import type { Obstacle } from './compare.ts';
 import { type TextFile, writeFiles } from './host.ts';
 import { programVersion, withMinor } from './node-software.ts';
@@ -72,11 +84,46 @@ export async function softwareObstacles(
   return [{ text: `${host.name} cannot install ${version}: ${why.text}`, hint: why.hint ?? hint }];
 }
 
-function stagedPath(name: string): string {
-  return `${KUBEADM_STATE_DIR}/new/${name}`;
+function stagedPath(name: string, version: string): string {
+  return `${KUBEADM_STAGE_DIR}/${version}/${name}`;
 }
 
-/** Puts kubeadm, and the programs that are plain files, beside the installed ones. Throws KUBEADM_UNFIT. */
+/** All that the host needs for these versions, so that it fetches nothing after its drain. Throws DISK_FULL. */
+export async function stageVersions(
+  ctx: Context,
+  tools: Toolbox,
+  name: string,
+  facts: MachineFacts,
+  versions: readonly string[],
+): Promise<void> {
+  const host = tools.fleet.machine(name);
+  const { layout } = facts;
+  const programs = programsOf(layout);
+  const hasPackages = programs.some((program) => program.package !== undefined);
+  // apt does not verify a package that it already has, and a power cut may have damaged one.
+  if (hasPackages) await host.exec(ctx, deleteCommand(STAGED_PACKAGES));
+  // A node that is half changed must come back.
+  if (host.isDistant && facts.files[UPGRADING_PATH] === undefined)
+    await requireRoom(ctx, host, facts, await needsOf(ctx, host, programs, versions.length));
+  // The first version comes last, so that its kubeadm stays selected.
+  for (const version of versions.toReversed()) {
+    await stageSoftware(ctx, tools, name, layout, version);
+    if (!hasPackages) continue;
+    await downloadWithApt(ctx, host, packagesAt(programs, version), await newSources(ctx, host, layout, version));
+  }
+}
+
+/** Each program is staged for each version, saved for a rollback, and written beside the one that runs. */
+async function needsOf(ctx: Context, host: Machine, programs: readonly Program[], versions: number): Promise<Need[]> {
+  const paths = programs.map(({ path }) => path);
+  const sizes = (await host.exec(ctx, ['stat', '-L', '-c', '%s', ...paths])).stdout.split('\n').map(Number);
+  return paths.flatMap((path, index) => [
+    { directory: dirname(path), sizeBytes: sizes[index] ?? 0 },
+    { directory: KUBEADM_STAGE_DIR, sizeBytes: (versions + 1) * (sizes[index] ?? 0) },
+  ]);
+}
+
+/** Fetches kubeadm, also as STAGED_KUBEADM, and the programs that are plain files. Throws KUBEADM_UNFIT. */
 export async function stageSoftware(
   ctx: Context,
   tools: Toolbox,
@@ -87,10 +134,11 @@ export async function stageSoftware(
   const spec = { ...tools.fleet.spec, kubernetesVersion: version };
   const host = tools.fleet.machine(name);
   for (const program of programsOf(layout)) {
-    const path = stagedPath(program.name);
-    if ((program.package && path !== STAGED_KUBEADM) || (await programVersion(ctx, host, path)) === version) continue;
+    const path = stagedPath(program.name, version);
+    if ((program.package && program.name !== 'kubeadm') || (await programVersion(ctx, host, path)) === version)
+      continue;
     const [wanted] = packagesAt([program], version);
-    if (wanted !== undefined) await stageKubeadm(ctx, host, wanted, await newSources(ctx, host, layout, version));
+    if (wanted !== undefined) await stageKubeadm(ctx, host, wanted, await newSources(ctx, host, layout, version), path);
     else {
       await discoverRelease(ctx, version, { bundle: tools.bundle });
       const artifact = requiredArtifacts(spec).filter((one) => one.kind === 'binary' && one.name === program.name);
@@ -104,6 +152,8 @@ export async function stageSoftware(
         `${name}: the new ${program.name} ${has ? `is ${has}, not ${version}` : 'does not run'}`,
       );
   }
+  if ((await programVersion(ctx, host, STAGED_KUBEADM)) !== version)
+    await host.exec(ctx, ['sh', '-c', replaceBinaryScript, 'install', stagedPath('kubeadm', version), STAGED_KUBEADM]);
 }
 
 /** The kubelet keeps its version until it restarts. */
@@ -121,5 +171,5 @@ export async function installVersion(
     await installWithApt(ctx, host, packages, held);
   }
   for (const { name, path } of programs.filter((program) => program.package === undefined))
-    await host.exec(ctx, ['sh', '-c', replaceBinaryScript, 'install', stagedPath(name), path]);
+    await host.exec(ctx, ['sh', '-c', replaceBinaryScript, 'install', stagedPath(name, version), path]);
 }

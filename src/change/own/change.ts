@@ -28,6 +28,7 @@ import type { Toolbox } from '../plan/toolbox.ts';
 import { incompletePlan } from '../plan/warnings.ts';
 import { metricsSocketSteps } from '../software/metrics-sockets.ts';
 import { whyInstalled } from '../software/software.ts';
+import { stageBinaries } from '../software/staging.ts';
 import { applyChange, stoppedComponents } from './apply-change.ts';
 import { explainFailure } from './explain-failure.ts';
 import { hasJoined } from './join-worker.ts';
@@ -93,9 +94,12 @@ export function ownChange(input: FileGroupInput, change: MachineChange): Change 
         : []),
       ...(changes(ADMISSION_CONFIG_PATH) ? await explainRefusals(ctx, tools, spec) : []),
     ],
-    prepare: async (ctx, { fleet }) => {
+    prepare: async (ctx, tools) => {
+      const { fleet } = tools;
       await validateDropIns(ctx, fleet, name, change.dropIns ?? []);
       if (machine.role === 'control-plane') await validateApiServerConfig(ctx, fleet.machine(name), input, change);
+      // A full disk must not keep a machine out of service that is half changed.
+      if (!change.isResumed) await stageBinaries(ctx, tools, name, input.facts, change.binaries);
       return {
         components: await stoppedComponents(ctx, fleet.machine(name), input, change),
         isCutOff: change.isResumed,

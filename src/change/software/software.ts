@@ -31,6 +31,7 @@ import { startWithCri } from './check-cri.ts';
 import { imageSteps, missingImages } from './images.ts';
 import { registrySteps } from './registries.ts';
 import { putProgram } from './transfer/programs.ts';
+import { COPIES_AT_ONCE } from './transfer/stage.ts';
 
 const NETWORK = [network, podNetwork, sourceFilter, serviceRetry];
 const SHUTDOWN = [stopTimeouts, containerShutdown];
@@ -211,8 +212,6 @@ export function binarySteps(
   ];
 }
 
-/** One copy waits for round trips while another uses the link. */
-const COPIES_AT_ONCE = 3;
 const UNKNOWN = { version: 'unknown', sha256: '' };
 
 /** Running programs keep their old version until they restart. */

@@ -16,6 +16,7 @@ import type { Phase } from '../plan/step.ts';
 import { changePodNetwork } from '../pod-network/change-pod-network.ts';
 import { repairPodNetwork } from '../pod-network/repair-pod-network.ts';
 import { checkRegistryCredentials } from '../software/registries.ts';
+import { removeLeftCopies, stageNewBinaries } from '../software/staging.ts';
 import { guardVolumes } from '../volumes/guard-volumes.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
@@ -65,6 +66,7 @@ export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm(
 export const PHASES: readonly Phase[] = [
   ...ours('host', prepareHost, startMachines),
   removeRewindMarks,
+  removeLeftCopies,
   ...besideKubeadm(requireManage),
   ...ADOPTION_PHASES,
   ...ours('record', announceChange),
@@ -91,6 +93,7 @@ export const PHASES: readonly Phase[] = [
   ...ours('pod-network', repairPodNetwork),
   ...ours('kubelet', updateNodeBalancers),
   ...ours('control-plane', namingEarlierBackups(startControlPlane), joinControlPlanes),
+  ...ours('kubelet', stageNewBinaries),
   ...ours('control-plane', ...MOVE_BEFORE_ROLL, rollControlPlanes, ...MOVE_TO_ENDPOINT),
   ...ours('pod-network', meshCertificates),
   ...ours('cluster-objects', formCluster),

@@ -205,6 +205,7 @@ haproxy_stats() {
 
 # No checksums here: these files may be gigabytes in size.
 for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf "$STAT"; done
+for path in "$TRANSFER_DIR" "$KUBEADM_STAGE_DIR"; do [ -d "$path" ] && find "$path" -maxdepth 0 -printf "$STAT"; done
 # One awk marks the lines of several programs.
 {
   echo @disk

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Arguments: a mode, then packages as NAME=VERSION. With a trailing ~, another version will do if that one is gone.
 #   check:    changes nothing. Files below ./root count as if they were installed.
-#   kubeadm:  like check, then unpacks the kubeadm of the first package as $STAGED_KUBEADM.
+#   kubeadm:  like check, then unpacks the kubeadm of the first package as $TARGET.
+#   download: like check, then downloads them and what they need to $STAGED_PACKAGES, where install finds them.
 #   versions: like check, but lists the versions of the first package that the sources have.
 #   install:  installs them, and holds the packages in $HOLD.
 set -eu
@@ -25,6 +26,7 @@ if [ "$mode" != install ]; then
     -o Dir::State::Lists=$work/lists -o Dir::Cache=$work -o Dir::Log=$work -o APT::Sandbox::User=root"
 else
   begin_apt
+  [ ! -d "$STAGED_PACKAGES" ] || options="-o Dir::Cache::archives=$STAGED_PACKAGES"
 fi
 # shellcheck disable=SC2086 # a list
 try_update $options
@@ -47,6 +49,10 @@ case $mode in
     end_apt
     exit $code ;;
   check) install --simulate "$@" ;;
+  download)
+    mkdir -p "$STAGED_PACKAGES/partial"
+    options="$options -o Dir::Cache::archives=$STAGED_PACKAGES --download-only"
+    install "$@" ;;
   versions)
     # shellcheck disable=SC2086 # a list
     apt-cache $options madison "$1" ;;
@@ -55,6 +61,6 @@ case $mode in
     # shellcheck disable=SC2086 # a list
     apt $options download "$1"
     dpkg-deb -x ./*.deb tree
-    mkdir -p "${STAGED_KUBEADM%/*}"
-    mv "$(find tree -type f -name kubeadm -path '*/bin/*')" "$STAGED_KUBEADM" ;;
+    mkdir -p "${TARGET%/*}"
+    mv "$(find tree -type f -name kubeadm -path '*/bin/*')" "$TARGET" ;;
 esac

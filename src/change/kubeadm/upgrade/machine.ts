@@ -23,7 +23,7 @@ import { awaitKubeadm, PATCHES_DIR, readFiles, runKubeadm } from '../host.ts';
 import { TOLERATED_CHECKS } from '../join/run-join.ts';
 import { lastWords } from '../logs.ts';
 import { apiVersionOf, isUpgrading } from '../machines.ts';
-import { installVersion, stageSoftware } from '../upgrade-software.ts';
+import { installVersion, stageSoftware, stageVersions } from '../upgrade-software.ts';
 import { interruptedEtcd } from './etcd.ts';
 import restartKubeletScript from './restart-kubelet.sh';
 import { discardFormerState, type FormerState, readFormerState, restoreFormerState, saveFormerState } from './state.ts';
@@ -68,9 +68,7 @@ export function pendingUpgrade(spec: ClusterSpec, observed: Observed, machine: M
       const host = tools.fleet.machine(name);
       await awaitKubeadm(ctx, host);
       if (passed.length > 0) way = [...(await workerStops(ctx, host, layout, node.version, to)), to];
-      // Every version is fetched before the drain, and the first one stays staged.
-      if (!isSaved(await readFormerState(ctx, host)))
-        for (const version of way.toReversed()) await stageSoftware(ctx, tools, name, layout, version);
+      if (!isSaved(await readFormerState(ctx, host))) await stageVersions(ctx, tools, name, facts, way);
       return { components: componentsOf(spec, machine).filter((one) => one !== 'etcd' || layout.member !== undefined) };
     },
     begin: async (ctx, tools) => {

@@ -2,11 +2,14 @@
 
 import { parseClusterConfiguration } from '../../../cluster/observe/cluster-configuration.ts';
 import { hasReadApi, type Observation, type Observed } from '../../../cluster/observed.ts';
+import { isMember } from '../../../cluster/view/kubeadm-joins.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { findByName } from '../../../core/per-object.ts';
 import type { Layout } from '../../../node/facts/layout.ts';
+import { KUBEADM_STAGE_DIR } from '../../../node/paths.ts';
+import { deleteCommand } from '../../../node/scripts/delete.ts';
 import { versionOn } from '../../../spec/settings/held-workers.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../../spec/types.ts';
 import { isOlder, withVPrefix } from '../../../spec/versions/versions.ts';
@@ -219,4 +222,29 @@ const upgradeWorkers: Phase = {
   plan: (spec, observed) => rollSteps(spec, observed, kubeadmBackend, 'worker'),
 };
 
-export const UPGRADE_PHASES: readonly Phase[] = [resumeWithoutApi, stageUpgrade, upgradeControlPlanes, upgradeWorkers];
+/** An upgrade that was given up before its machine changed leaves them, and so does a join. */
+const removeStaged: Phase = {
+  id: 'remove-staged-software',
+  title: 'Remove staged software',
+  needs: 'api',
+  isImplied: 'follow-up',
+  plan: (spec, observed) =>
+    spec.machines.flatMap((machine): Step[] => {
+      const { name } = machine;
+      const facts = observed.machines[name]?.facts;
+      if (facts?.files[KUBEADM_STAGE_DIR] === undefined || !isMember(observed, name)) return [];
+      if (hasUnfinishedUpgrade(facts) || pendingUpgrade(spec, observed, machine)) return [];
+      const run: Step['run'] = async (ctx, { fleet }) =>
+        void (await fleet.machine(name).exec(ctx, deleteCommand(KUBEADM_STAGE_DIR)));
+      const words = { title: `delete ${KUBEADM_STAGE_DIR}`, why: 'no change needs it' };
+      return [{ id: `${name}/staged`, lane: name, machine: name, ...words, run }];
+    }),
+};
+
+export const UPGRADE_PHASES: readonly Phase[] = [
+  resumeWithoutApi,
+  stageUpgrade,
+  upgradeControlPlanes,
+  upgradeWorkers,
+  removeStaged,
+];

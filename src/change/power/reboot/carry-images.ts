@@ -1,22 +1,20 @@
 // Saves the images of a node that nothing makes again, and checks first that its disk has room for that.
-import { parseDocument } from 'yaml';
+
 import { requiredArtifacts } from '../../../artifacts/catalog.ts';
 import { forArch } from '../../../artifacts/platform.ts';
+import type { CachedArtifact } from '../../../artifacts/types.ts';
 import { readMachineFacts } from '../../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { bytes } from '../../../core/terminal/format.ts';
 import { shellJoin } from '../../../core/text.ts';
-import type { Machine } from '../../../machines/machine.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
-import { flagOf } from '../../../node/facts/layout.ts';
-import { diskThreshold } from '../../../node/kubelet/disk-thresholds.ts';
-import { KUBELET_CONFIG_PATH } from '../../../node/kubelet/kubelet.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { wantedImages } from '../../software/images.ts';
+import { evictionThreshold, type Need, type Threshold } from '../../software/transfer/room.ts';
 import carryImages from './carry-images.sh';
 import { type ImagePlan, type ImageStore, parseImageStore, planImages } from './image-store.ts';
 
@@ -25,8 +23,14 @@ const INSPECT_TIMEOUT_MS = 120_000;
 /** A loaded image takes the space of its blobs, and about twice that for its unpacked layers. */
 const LOADED_FACTOR = 3;
 
+interface CheckedImages extends ImagePlan {
+  /** The images that quorate loads again. */
+  readonly cached: readonly CachedArtifact[];
+  readonly needs: readonly Need[];
+}
+
 /** Changes nothing on the machine. Throws DISK_FULL, MACHINE_UNFIT, and the errors of downloads. */
-export async function checkImages(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<ImagePlan> {
+export async function checkImages(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<CheckedImages> {
   const { spec } = tools.fleet;
   const remote = tools.fleet.machine(machine.name);
   const facts = await readMachineFacts(ctx, remote);
@@ -46,7 +50,7 @@ export async function checkImages(ctx: Context, tools: Toolbox, machine: Machine
   // A store that is deleted makes room for what is loaded again.
   const neededBytes = plan.archiveBytes + (whyKept.length === 0 ? 0 : LOADED_FACTOR * loadedBytes);
   if (neededBytes > 0) requireRoom(machine.name, store, neededBytes, await evictionThreshold(ctx, remote, facts));
-  return { ...plan, whyKept };
+  return { ...plan, whyKept, cached, needs: [{ directory: store.root, sizeBytes: neededBytes }] };
 }
 
 /** A registry may run in the cluster, or be unreachable without it. */
@@ -54,19 +58,6 @@ function imagesOfControlPlane({ images }: ImageStore, { layout }: MachineFacts):
   const ofPods = Object.values(layout.components).flatMap(({ image }) => image ?? []);
   const ofSandbox = images.flatMap(({ name }) => (/\/pause[:@]/.test(name) ? name : []));
   return ofPods.length === 0 ? [] : [...ofPods, ...ofSandbox];
-}
-
-type Threshold = ReturnType<typeof diskThreshold>;
-
-async function evictionThreshold(ctx: Context, remote: Machine, { layout }: MachineFacts): Promise<Threshold> {
-  const file = await remote.readFile(ctx, layout.node?.configFile ?? KUBELET_CONFIG_PATH);
-  const document = parseDocument(new TextDecoder().decode(file));
-  const flags = ['eviction-hard', 'eviction-soft'].flatMap((name) =>
-    (flagOf(layout.components.kubelet, name)?.split(',') ?? []).map((one) => `${name} ${one}`.split('<')),
-  );
-  // The node may be broken because this file is.
-  const settings = document.errors.length === 0 ? document.toJS() : undefined;
-  return diskThreshold(settings ?? {}, 'fs.available', Object.fromEntries(flags));
 }
 
 function requireRoom(name: string, { root, disk }: ImageStore, neededBytes: number, [percent, least]: Threshold): void {

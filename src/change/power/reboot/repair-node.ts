@@ -5,7 +5,7 @@ import { requiredArtifacts } from '../../../artifacts/catalog.ts';
 import { forArch } from '../../../artifacts/platform.ts';
 import { readMachineFacts } from '../../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../../core/context.ts';
-import { messageOf } from '../../../core/errors.ts';
+import { hasCode, messageOf } from '../../../core/errors.ts';
 import { findByName } from '../../../core/per-object.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { bytes } from '../../../core/terminal/format.ts';
@@ -25,6 +25,7 @@ import type { StepDetail } from '../../plan/step.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { imageSteps, wantedImages } from '../../software/images.ts';
 import { installBinaries } from '../../software/software.ts';
+import { stageArtifacts } from '../../software/transfer/stage.ts';
 import { CARRY_IMAGES, checkImages, namesAndLabels } from './carry-images.ts';
 import repairNode from './repair-node.sh';
 
@@ -54,8 +55,16 @@ export async function checkRepair(ctx: Context, tools: Toolbox, machine: Machine
 /** What can be done while the node still serves. Throws COMMAND_FAILED, and the errors of downloads. */
 export async function prepareRepair(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
   const remote = tools.fleet.machine(machine.name);
-  if (isOurs(tools.fleet.spec, 'runtime'))
-    await replaceDamagedBinaries(ctx, tools, remote, await readMachineFacts(ctx, remote));
+  if (!isOurs(tools.fleet.spec, 'runtime')) return;
+  const facts = await readMachineFacts(ctx, remote);
+  await replaceDamagedBinaries(ctx, tools, remote, facts);
+  if (!remote.isDistant) return;
+  const { cached, needs } = await checkImages(ctx, tools, machine);
+  await stageArtifacts(ctx, tools.fleet, remote, facts, cached, needs).catch((error: unknown) => {
+    // The repair frees the room for them, and a full disk may be the reason for it.
+    if (!hasCode(error, 'DISK_FULL')) throw error;
+    ctx.emit('note', { text: `${remote.name} has no room for copies of its images, so it gets them after its reboot` });
+  });
 }
 
 /** After the drain, so that a blocked drain leaves no archive. Throws COMMAND_FAILED, and what checkImages throws. */

@@ -1,119 +1,113 @@
-// Sends each artifact over this host's link once. Machines then pass it on (docs/adr/0033-transfers.md).
+// Sends each artifact over this host's link at most once. Machines pass on what they have (docs/adr/0033-transfers.md).
 import { compressedCopy } from '../../../artifacts/compressed.ts';
+import { isLocallyBuilt } from '../../../artifacts/oci.ts';
 import type { CachedArtifact } from '../../../artifacts/types.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { messageOf } from '../../../core/errors.ts';
 import { memoizeByObject } from '../../../core/per-object.ts';
-import { Semaphore } from '../../../core/semaphore.ts';
 import { lastLine } from '../../../core/text.ts';
-import { scaledTimeout } from '../../../core/time/time-factor.ts';
 import { throwIfAborted } from '../../../core/time/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { diskThreshold } from '../../../node/kubelet/disk-thresholds.ts';
-import { TRANSFER_PORT } from '../../../spec/network/ports.ts';
-import { clearSpool, feed, isDamaged, listSpool, type Parcel, pass, type Spool, write } from './spool.ts';
+import { mayReach, type Peer, Peers } from './peers.ts';
+import { piecesOf } from './pieces.ts';
+import { clearSpool, feed, isDamaged, isIntact, type Parcel, type StoredParcel, write } from './spool.ts';
 
-/** A machine that is down must not delay the others. */
-const SURVEY_MS = 5_000;
-/** A machine that this many others cannot reach gets the rest from this host. */
-const MOST_FAILED_SENDERS = 2;
-/** An image takes about three times its compressed size again once it is unpacked. */
-const ROOM_FACTOR = 5;
-
-/** What a run knows of one machine. */
-interface Stop {
-  readonly machine: Machine;
-  /** As the run found it. */
-  readonly spool: Spool;
-  readonly port: Semaphore;
-  readonly failedSenders: Set<string>;
-  spentBytes: number;
-  isUsed: boolean;
+/** A file in a machine's spool. */
+interface Copy {
+  readonly parcel: Parcel;
+  /** Other machines may ask for it until the run ends. */
+  readonly isKept: boolean;
 }
 
 /** `has` is false if its transfer has failed. */
 interface Holder {
-  readonly stop: Stop;
+  readonly peer: Peer;
   readonly has: Promise<boolean>;
 }
 
+const keyOf = ({ name }: Machine, { sha256 }: CachedArtifact): string => `${name} ${sha256}`;
+
+/** Its methods throw what Machine.exec throws. */
 class Courier {
   readonly #fleet: Fleet;
-  readonly #stops = new Map<string, Stop>();
+  #peers: Peers;
   /** By the artifact's SHA-256, so that all machines get the same copy. */
-  readonly #parcels = new Map<string, Promise<Parcel>>();
-  /** By the parcel's SHA-256. They keep their file until the run ends. */
+  readonly #parcels = new Map<string, Promise<StoredParcel>>();
+  /** By the parcel's SHA-256. */
   readonly #holders = new Map<string, Holder[]>();
-  #survey: Promise<unknown> | undefined;
+  readonly #staged = new Map<string, Copy>();
+  readonly #spentBytes = new Map<Peer, number>();
+  /** The machines whose spool this run has written to. */
+  readonly #used = new Set<string>();
 
   constructor(fleet: Fleet) {
     this.#fleet = fleet;
+    this.#peers = new Peers(fleet);
   }
 
   /**
    * Runs `argv` on the machine, with the artifact on its standard input. Returns false, and has done nothing, if the
-   * machine is on this host or has no room for a copy. Throws what Machine.exec throws.
+   * machine is on this host or has no room for a copy.
    */
   async deliver(ctx: Context, machine: Machine, cached: CachedArtifact, argv: readonly string[]): Promise<boolean> {
     if (!machine.isDistant) return false;
-    this.#survey ??= this.#surveyAll(ctx);
-    const [parcel] = await Promise.all([this.#parcelOf(ctx, cached), this.#survey]);
-    const stop = await this.#stopOf(ctx, machine);
-    if (!this.#takeRoom(stop, parcel)) return false;
-    stop.isUsed = true;
-    const isHolder = await this.#obtain(ctx, stop, parcel);
+    const peer = await this.#peers.of(ctx, machine);
+    const staged = this.#staged.get(keyOf(machine, cached));
+    if (staged === undefined && !this.#takeRoom(peer, await installedBytes(cached))) return false;
+    this.#staged.delete(keyOf(machine, cached));
+    const { parcel, isKept } = staged ?? (await this.#obtain(ctx, peer, cached));
     try {
-      await feed(ctx, machine, parcel, argv, isHolder);
+      await feed(ctx, machine, parcel, argv, isKept);
     } catch (error) {
       if (!isDamaged(error)) throw error;
-      await write(ctx, machine, parcel, 0);
-      await feed(ctx, machine, parcel, argv, isHolder);
+      await feed(ctx, machine, await this.#sendAgain(ctx, machine, cached), argv, isKept);
     }
     return true;
   }
 
-  /** After a run has succeeded. One that has failed leaves its files for the next. */
-  async clear(ctx: Context): Promise<void> {
-    const used = [...this.#stops.values()].filter(({ isUsed, spool }) => isUsed || spool.files.size > 0);
-    this.#stops.clear();
-    this.#holders.clear();
-    this.#survey = undefined;
-    await mapLimit(used, MACHINES_AT_ONCE, ({ machine }) =>
-      clearSpool(ctx, machine).catch((error: unknown) => {
+  /** Puts a verified copy where nothing runs it, so that `deliver` sends nothing. The caller checks the disk. */
+  async stage(ctx: Context, machine: Machine, cached: CachedArtifact): Promise<void> {
+    const peer = await this.#peers.of(ctx, machine);
+    const copy = this.#staged.get(keyOf(machine, cached)) ?? (await this.#obtain(ctx, peer, cached));
+    const parcel = (await isIntact(ctx, machine, copy.parcel))
+      ? copy.parcel
+      : await this.#sendAgain(ctx, machine, cached);
+    this.#staged.set(keyOf(machine, cached), { ...copy, parcel });
+  }
+
+  isStaged(machine: Machine, cached: CachedArtifact): boolean {
+    return this.#staged.has(keyOf(machine, cached));
+  }
+
+  /** Like `deliver`, for a file that only another machine has. Also returns false if that cannot pass it on. */
+  async relay(ctx: Context, from: Machine, to: Machine, file: StoredParcel, argv: readonly string[]): Promise<boolean> {
+    const [sender, receiver] = [await this.#peers.of(ctx, from), await this.#peers.of(ctx, to)];
+    if (!this.#takeRoom(receiver, 2 * file.sizeBytes)) return false;
+    this.#used.add(to.name);
+    if (!(await this.#peers.pass(ctx, sender, receiver, file, file.path, [file]))) return false;
+    await feed(ctx, to, file, argv, false);
+    return true;
+  }
+
+  /** After a run has succeeded. One that has failed leaves its files for the next. `others` have such files. */
+  async clear(ctx: Context, others: readonly string[] = []): Promise<void> {
+    const found = this.#peers.all.flatMap(({ machine, spool }) => (spool.files.size > 0 ? machine.name : []));
+    const names = new Set([...this.#used, ...found, ...others]);
+    this.#peers = new Peers(this.#fleet);
+    for (const known of [this.#holders, this.#staged, this.#spentBytes, this.#used]) known.clear();
+    await mapLimit([...names], MACHINES_AT_ONCE, (name) =>
+      clearSpool(ctx, this.#fleet.machine(name)).catch((error: unknown) => {
         throwIfAborted(ctx);
-        ctx.emit('note', { text: `${machine.name}: copied files were not removed: ${lastLine(messageOf(error))}` });
+        ctx.emit('note', { text: `${name}: copied files were not removed: ${lastLine(messageOf(error))}` });
       }),
     );
   }
 
-  /** Finds what an interrupted run has left. */
-  async #surveyAll(ctx: Context): Promise<void> {
-    const { signal, end } = scaledTimeout(SURVEY_MS);
-    const own = { ...ctx, signal: AbortSignal.any([ctx.signal, signal]) };
-    const distant = this.#fleet.machines.map(({ name }) => this.#fleet.machine(name)).filter((one) => one.isDistant);
-    await mapLimit(distant, MACHINES_AT_ONCE, (machine) => this.#stopOf(own, machine).catch(() => undefined));
-    end();
-  }
-
-  async #stopOf(ctx: Context, machine: Machine): Promise<Stop> {
-    const spool = this.#stops.get(machine.name)?.spool ?? (await listSpool(ctx, machine));
-    const fresh = {
-      machine,
-      spool,
-      port: new Semaphore(1),
-      failedSenders: new Set<string>(),
-      spentBytes: 0,
-      isUsed: false,
-    };
-    const stop = this.#stops.get(machine.name) ?? fresh;
-    this.#stops.set(machine.name, stop);
-    return stop;
-  }
-
-  #parcelOf(ctx: Context, cached: CachedArtifact): Promise<Parcel> {
-    const make = async (): Promise<Parcel> => {
+  #parcelOf(ctx: Context, cached: CachedArtifact): Promise<StoredParcel> {
+    const make = async (): Promise<StoredParcel> => {
       const copy = await compressedCopy(ctx, cached);
       const { path, sha256, sizeBytes } = copy ?? cached;
       return { path, sha256, sizeBytes, isCompressed: copy !== undefined };
@@ -123,53 +117,66 @@ class Courier {
     return parcel;
   }
 
+  async #sendAgain(ctx: Context, machine: Machine, cached: CachedArtifact): Promise<Parcel> {
+    const parcel = await this.#parcelOf(ctx, cached);
+    await write(ctx, machine, parcel, 0);
+    return parcel;
+  }
+
   /** A copy must not be what makes the kubelet evict pods. */
-  #takeRoom(stop: Stop, { sizeBytes }: Parcel): boolean {
+  #takeRoom(peer: Peer, bytes: number): boolean {
     const [percent, amount] = diskThreshold(this.#fleet.spec.kubelet ?? {}, 'fs.available');
-    stop.spentBytes += ROOM_FACTOR * sizeBytes;
-    return stop.spool.freeBytes - stop.spentBytes > Math.max(amount, (stop.spool.sizeBytes * percent) / 100);
+    const spentBytes = (this.#spentBytes.get(peer) ?? 0) + bytes;
+    this.#spentBytes.set(peer, spentBytes);
+    return peer.spool.freeBytes - spentBytes > Math.max(amount, (peer.spool.sizeBytes * percent) / 100);
+  }
+
+  /** What an interrupted run has left on the machine, else what the cluster has installed, else this host's file. */
+  async #obtain(ctx: Context, peer: Peer, cached: CachedArtifact): Promise<Copy> {
+    this.#used.add(peer.machine.name);
+    const { files } = peer.spool;
+    const { name } = cached.artifact;
+    const plain = { sha256: cached.sha256, sizeBytes: cached.sizeBytes, isCompressed: false };
+    const forms = files.size === 0 ? [] : [plain, await this.#parcelOf(ctx, cached)];
+    const left = forms.find(({ sha256 }) => files.has(sha256));
+    if (left !== undefined) return { parcel: left, isKept: true };
+    if (await this.#peers.passInstalled(ctx, peer, plain, name, await piecesOf(cached)))
+      return { parcel: plain, isKept: false };
+    const parcel = await this.#parcelOf(ctx, cached);
+    return { parcel, isKept: await this.#sendOnce(ctx, peer, parcel, name) };
   }
 
   /** Returns whether the machine holds the file for others. */
-  async #obtain(ctx: Context, stop: Stop, parcel: Parcel): Promise<boolean> {
+  async #sendOnce(ctx: Context, peer: Peer, parcel: StoredParcel, what: string): Promise<boolean> {
     const holders = this.#holders.get(parcel.sha256) ?? this.#leftovers(ctx, parcel);
     this.#holders.set(parcel.sha256, holders);
-    for (const holder of holders) if (holder.stop === stop && (await holder.has)) return true;
+    for (const holder of holders) if (holder.peer === peer && (await holder.has)) return true;
     // Holders that are added meanwhile are tried too.
-    for (const holder of holders) if (await this.#passes(ctx, holder, stop, parcel)) return false;
-    const writing = write(ctx, stop.machine, parcel, 0);
-    holders.push({ stop, has: succeeds(writing) });
+    for (const { peer: from, has } of holders) {
+      const isOffered = mayReach(from, peer, 'spooled') && (await has);
+      if (isOffered && (await this.#peers.pass(ctx, from, peer, parcel, what))) return false;
+    }
+    const writing = write(ctx, peer.machine, parcel, 0);
+    holders.push({ peer, has: succeeds(writing) });
     await writing;
     return true;
   }
 
   /** The machines that have the file, or else the one that has most of it. */
-  #leftovers(ctx: Context, parcel: Parcel): Holder[] {
-    const stops = [...this.#stops.values()];
-    const complete = stops.filter(({ spool }) => spool.files.has(parcel.sha256));
-    if (complete.length > 0) return complete.map((stop) => ({ stop, has: Promise.resolve(true) }));
-    const bytesOn = ({ spool }: Stop) => spool.files.get(`${parcel.sha256}.part`) ?? 0;
-    const [stop] = stops.filter((one) => bytesOn(one) > 0).sort((a, b) => bytesOn(b) - bytesOn(a));
-    return stop ? [{ stop, has: succeeds(write(ctx, stop.machine, parcel, bytesOn(stop))) }] : [];
+  #leftovers(ctx: Context, parcel: StoredParcel): Holder[] {
+    const peers = this.#peers.all;
+    const complete = peers.filter(({ spool }) => spool.files.has(parcel.sha256));
+    if (complete.length > 0) return complete.map((peer) => ({ peer, has: Promise.resolve(true) }));
+    const bytesOn = ({ spool }: Peer) => spool.files.get(`${parcel.sha256}.part`) ?? 0;
+    const [peer] = peers.filter((one) => bytesOn(one) > 0).sort((a, b) => bytesOn(b) - bytesOn(a));
+    return peer ? [{ peer, has: succeeds(write(ctx, peer.machine, parcel, bytesOn(peer))) }] : [];
   }
+}
 
-  async #passes(ctx: Context, { stop: from, has }: Holder, to: Stop, parcel: Parcel): Promise<boolean> {
-    const isHopeless = () => to.failedSenders.has(from.machine.name) || to.failedSenders.size >= MOST_FAILED_SENDERS;
-    if (from === to || isHopeless() || !(await has)) return false;
-    return to.port.use(ctx, async () => {
-      if (isHopeless()) return false;
-      try {
-        await pass(ctx, from.machine, to.machine, parcel);
-        return true;
-      } catch (error) {
-        throwIfAborted(ctx);
-        to.failedSenders.add(from.machine.name);
-        const what = `${from.machine.name} cannot copy files to ${to.machine.name} on port ${TRANSFER_PORT}`;
-        ctx.emit('note', { text: `${what}, so this host sends more: ${lastLine(messageOf(error))}` });
-        return false;
-      }
-    });
-  }
+/** With its copy in the spool. An image has blobs and unpacked layers, and upstream compresses the blobs to a third. */
+async function installedBytes({ artifact, path, sizeBytes }: CachedArtifact): Promise<number> {
+  if (artifact.kind !== 'image') return 2 * sizeBytes;
+  return ((await isLocallyBuilt(path)) ? 3 : 5) * sizeBytes;
 }
 
 const succeeds = (work: Promise<unknown>): Promise<boolean> =>
@@ -178,6 +185,6 @@ const succeeds = (work: Promise<unknown>): Promise<boolean> =>
     () => false,
   );
 
-export const courierOf: (fleet: Fleet) => Pick<Courier, 'deliver' | 'clear'> = memoizeByObject(
+export const courierOf: (fleet: Fleet) => Pick<Courier, keyof Courier> = memoizeByObject(
   (fleet: Fleet) => new Courier(fleet),
 );

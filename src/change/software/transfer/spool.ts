@@ -6,61 +6,81 @@ import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { workDir } from '../../../core/files/paths.ts';
 import { createScratchDir } from '../../../core/files/scratch.ts';
-import { scaled } from '../../../core/time/time-factor.ts';
+import { parseJson } from '../../../core/text.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { UPLOAD_DEADLINE_MS } from '../../../machines/remote-files.ts';
+import { TRANSFER_DIR } from '../../../node/paths.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
-import { TRANSFER_PORT } from '../../../spec/network/ports.ts';
+import { connect, LONG, socatConstants } from './connect.ts';
+import type { Installed, Piece } from './pieces.ts';
 import script from './spool.sh';
 
-/** A file of this host, as it travels. */
+/** A file as it travels. */
 export interface Parcel {
-  readonly path: string;
   readonly sha256: string;
   readonly sizeBytes: number;
   readonly isCompressed: boolean;
 }
 
-export interface Spool {
+export interface StoredParcel extends Parcel {
+  /** Where its sender has it. */
+  readonly path: string;
+}
+
+export interface Disk {
+  readonly mountPoint: string;
   readonly sizeBytes: number;
   readonly freeBytes: number;
+}
+
+export interface Spool extends Disk, Installed {
   /** Bytes by name. */
   readonly files: ReadonlyMap<string, number>;
 }
 
 const DAMAGED = 65;
-/** After this long without a connection or data, the port closes by itself. */
-const IDLE_TIMEOUT_MS = 30_000;
-const CONNECT_MS = 3_000;
-/** Transfers share the link. */
-const LONG = { timeoutMs: 3 * UPLOAD_DEADLINE_MS };
 
 function spool(...args: readonly (string | number)[]): readonly string[] {
-  const seconds = {
-    IDLE_TIMEOUT_SECONDS: Math.ceil(scaled(IDLE_TIMEOUT_MS) / 1000),
-    CONNECT_SECONDS: Math.ceil(scaled(CONNECT_MS) / 1000),
-  };
-  return ['sh', '-c', renderScript(script, { DAMAGED, TRANSFER_PORT, ...seconds }), 'spool', ...args.map(String)];
+  return ['sh', '-c', renderScript(script, { DAMAGED, ...socatConstants() }), 'spool', ...args.map(String)];
 }
 
-/** The machine has removed its copy, because the checksum was wrong. */
+/** A copy is missing, or its size or checksum is wrong. If it was in the spool, the machine has removed it. */
 export const isDamaged = (error: unknown): boolean => error instanceof QuorateError && error.data.exitCode === DAMAGED;
 
+function parseDisk(row: string): Disk {
+  const [, size, free, mountPoint = ''] = / (\d+) +\d+ +(\d+) +\S+ +(\/.*)$/.exec(row) ?? [];
+  return { mountPoint, sizeBytes: 1024 * Number(size), freeBytes: 1024 * Number(free) };
+}
+
 export async function listSpool(ctx: Context, machine: Machine): Promise<Spool> {
-  const { stdout } = await machine.exec(ctx, spool('list'));
-  const [[size, free] = [], ...files] = stdout
-    .trim()
-    .split('\n')
-    .map((line) => line.split(' '));
+  const [disk = '', ...lines] = (await machine.exec(ctx, spool('list'))).stdout.split('\n');
+  const of = (kind: string): string[] =>
+    lines.flatMap((line) => (line.startsWith(`${kind} `) ? line.slice(kind.length + 1) : []));
+  const files = of('file').map((line) => line.split(' '));
   return {
-    sizeBytes: 1024 * Number(size),
-    freeBytes: 1024 * Number(free),
+    ...parseDisk(disk),
     files: new Map(files.map(([name = '', bytes]) => [name, Number(bytes)])),
+    blobDirectory: of('blobs').join(),
+    blobs: new Set(of('blob')),
+    binaries: (parseJson(of('binaries').join()) ?? {}) as Installed['binaries'],
   };
+}
+
+/** containerd's disk, then those of the directories, which need not exist. */
+export async function readDisks(ctx: Context, machine: Machine, directories: readonly string[]): Promise<Disk[]> {
+  return (await machine.exec(ctx, spool('disks', ...directories))).stdout.trim().split('\n').map(parseDisk);
+}
+
+export async function isIntact(ctx: Context, machine: Machine, { sha256 }: Parcel): Promise<boolean> {
+  return (await machine.exec(ctx, spool('verify', sha256), { ...LONG, allowFailure: true })).exitCode === 0;
 }
 
 /** From this host. The machine has the first `offset` bytes. */
-export async function write(ctx: Context, machine: Machine, { path, sha256 }: Parcel, offset: number): Promise<void> {
+export async function write(
+  ctx: Context,
+  machine: Machine,
+  { path, sha256 }: StoredParcel,
+  offset: number,
+): Promise<void> {
   const send = (file: string) => machine.exec(ctx, spool('write', sha256, offset), { ...LONG, stdin: { file } });
   if (offset === 0) return void (await send(path));
   const scratch = await createScratchDir(workDir(), 'transfer');
@@ -73,30 +93,22 @@ export async function write(ctx: Context, machine: Machine, { path, sha256 }: Pa
   }
 }
 
-/** From one machine to another. A machine can receive one file at a time. */
-export async function pass(ctx: Context, from: Machine, to: Machine, { sha256, sizeBytes }: Parcel): Promise<void> {
-  const stop = new AbortController();
-  const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
-  let log = '';
-  let sending: Promise<unknown> | undefined;
-  let failure: unknown;
-  const onOutput = (text: string): void => {
-    log += text;
-    if (!log.includes('listening on')) return;
-    sending ??= from.exec(own, spool('send', sha256, from.address, to.address), LONG).catch((error: unknown) => {
-      failure = error;
-      stop.abort();
-    });
-  };
-  try {
-    await to.exec(own, spool('receive', sha256, sizeBytes, to.address, from.address), { ...LONG, onOutput });
-  } catch (error) {
-    const cause = failure ?? error;
-    stop.abort();
-    throw cause;
-  } finally {
-    await sending;
-  }
+/** From one machine to another, which can receive one file at a time. Without `pieces`, from the sender's spool. */
+export function pass(
+  ctx: Context,
+  from: Machine,
+  to: Machine,
+  { sha256, sizeBytes }: Parcel,
+  pieces: readonly Piece[] = [{ path: `${TRANSFER_DIR}/${sha256}`, sizeBytes }],
+): Promise<void> {
+  const words = pieces.map((one) =>
+    'path' in one ? `${one.sizeBytes}:${one.path}` : `text:${one.toString('base64')}`,
+  );
+  return connect(
+    ctx,
+    { machine: to, argv: spool('receive', sha256, sizeBytes, to.address, from.address) },
+    { machine: from, argv: spool('send', sha256, from.address, to.address, ...words) },
+  );
 }
 
 /** Runs `argv` with the uncompressed content on its standard input. */

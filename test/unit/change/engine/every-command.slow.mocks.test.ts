@@ -10,7 +10,7 @@ import type { Artifact } from '../../../../src/artifacts/types.ts';
 import type { OpenBackup } from '../../../../src/backup/open-backup.ts';
 import type { CommandNode } from '../../../../src/cli/command.ts';
 import { COMMANDS } from '../../../../src/cli/commands/index.ts';
-import { MANIFESTS_DIR, REWIND_MARK_PATH } from '../../../../src/node/paths.ts';
+import { KUBEADM_STAGE_DIR, MANIFESTS_DIR, REWIND_MARK_PATH } from '../../../../src/node/paths.ts';
 import { SA_KEY_PATH } from '../../../../src/pki/names.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { backupOf } from '../../../helpers/simulated-cluster/backup.ts';
@@ -243,7 +243,12 @@ describe('a held worker of an adopted cluster', () => {
   });
 
   it('passes through each minor version, and keeps its devices when it goes back', async () => {
-    const worker = new SimulatedCluster(held, tick).host('w1');
+    const cluster = new SimulatedCluster(held, tick);
+    const worker = cluster.host('w1');
+    let staged: readonly string[] | undefined;
+    cluster.onProgress = () => {
+      if (cluster.objects.get('Node', 'w1')?.spec.unschedulable) staged ??= worker.find(KUBEADM_STAGE_DIR);
+    };
     writeFileSync(file, yaml);
     const { stdout, stderr } = await cli(['upgrade', '--to', 'v1.37.3', '--yes', '-f', file]);
     expect(stdout + stderr).toContain('from v1.34.4 through v1.35 and v1.36 to v1.37.3');
@@ -252,6 +257,8 @@ describe('a held worker of an adopted cluster', () => {
       'kubeadm v1.36.8, kubelet v1.35.4',
       'kubeadm v1.37.3, kubelet v1.36.8',
     ]);
+    const kubelets = ['v1.35.4', 'v1.36.8', 'v1.37.3'].map((version) => `${KUBEADM_STAGE_DIR}/${version}/kubelet`);
+    expect(staged, 'at its cordon').toEqual(expect.arrayContaining(kubelets));
     worker.write(DEVICES, 'claims');
     expect(await quorate('upgrade --rollback --workers w1')).toBe('finished');
     expect([worker.read('/usr/local/bin/kubelet'), worker.read(DEVICES)]).toEqual(['v1.36.8', 'claims']);

@@ -80,6 +80,7 @@ vi.mock('../../../../src/change/kubeadm/upgrade-software.ts', () => ({
   programsOf: () => [],
   outdatedSources: async () => [],
   stageSoftware: async () => {},
+  stageVersions: async () => {},
   installVersion: async (ctx: Context, { name }: Machine, _layout: unknown, kubelet: string) =>
     change(ctx, name, 'install kubelet', (host) => Object.assign(host, { kubelet })),
 }));
