@@ -11,10 +11,10 @@ import {
 } from '../change/engine/change-cluster.ts';
 import { openFleet } from '../change/open/open-fleet.ts';
 import type { Phase } from '../change/plan/step.ts';
+import { learnedFrom } from '../change/recovery/rewind/learned.ts';
 import { newEtcdToken } from '../change/recovery/rewind/member-data.ts';
 import { type RewindReport, rewindReportOf } from '../change/recovery/rewind/phases.ts';
 import { recordEnd, recordStage } from '../change/recovery/rewind/progress.ts';
-import { raisedRevisionIn } from '../change/recovery/rewind/revision.ts';
 import { finishChange } from '../change/up/finish-change.ts';
 import { formCluster } from '../change/up/form-cluster.ts';
 import { prepareHost } from '../change/up/prepare-host.ts';
@@ -49,7 +49,7 @@ import { fenceControlPlanes, newRevision } from './restore/fence.ts';
 import { beginRestore, type ChosenBackup, pinnedLatest, unlessContinued } from './restore/resume.ts';
 import { rewindPhases } from './restore/rewind.ts';
 import { withStageOfRestore } from './restore/stage.ts';
-import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
+import { resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
 import { planKubeadmRestore } from './restore-kubeadm/plan.ts';
 
 export interface RestoreOptions extends ChangeOptions {
@@ -110,18 +110,19 @@ export async function restoreBackup(
       const whole = staged === spec ? fleet : openFleet(ctx, staged, options);
       const cluster = { fleet: whole, observed };
       const { report, results } = await apply(cluster, await withRevocations(ctx, fleet, observed, backup, plan));
+      const { apiReadyAtMs = Date.now(), raisedRevision } = learnedFrom(results);
       const restoredRevision = newRevision(backup, results);
       return {
         ...report,
         takenAt: meta.takenAt,
-        apiReadyMs: apiReadyTime(results) - startedMs,
+        apiReadyMs: apiReadyAtMs - startedMs,
         revision: meta.revision,
         restoredRevision,
         bump: restoredRevision - meta.revision,
         keys: meta.keys,
         contentHash: meta.contentHash,
         ...rewindReportOf(results),
-        ...(raisedRevisionIn(results) !== undefined && { isContinued: true as const }),
+        ...(raisedRevision !== undefined && { isContinued: true as const }),
         ...(notes === undefined ? {} : { notes }),
       };
     });
@@ -139,11 +140,11 @@ async function ownPlan(
   chosen: ChosenBackup,
   etcdToken: string,
 ): Promise<{ readonly plan: ChangePlan; readonly notes?: undefined }> {
-  const { meta, snapshotPath } = backup;
+  const { meta, snapshotPath, label } = backup;
   requireNearVersion(spec, meta);
   const material = await archivedKeys(ctx, spec, backup);
   requireApprovedSecrets(spec, material);
-  const source = { meta, snapshotPath, material, etcdToken };
+  const source = { meta, snapshotPath, label, material, etcdToken };
   const members = etcdMachines(spec).map(({ name }) => name);
   const rewind = rewindPhases(backup, members);
   const begin = beginRestore(chosen, members);

@@ -1,8 +1,10 @@
 // quorate's reader of snapshots finds what the real etcd returns.
+
 import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
+import { sharedScan } from '../../src/backup/restore/stored.ts';
 import { readSnapshotKeys } from '../../src/backup-archive/snapshot-keys.ts';
 import { useDirectory } from '../helpers/system/directory.ts';
 import { freePort } from '../helpers/system/free-port.ts';
@@ -31,7 +33,14 @@ it('reads an empty, a small, a rewritten, a compacted and a defragmented databas
     await execa(await artifactPath('etcdctl'), [`--endpoints=${client}`, 'snapshot', 'save', path]);
     const { kvs = [] } = await call('kv/range', { key: btoa('/pods/'), range_end: btoa('/pods0') });
     expect(kvs).toHaveLength(count);
-    expect(await read()).toEqual(new Map(kvs.map(({ key, value = '' }) => [atob(key), atob(value)])));
+    const wanted = kvs.map(({ key, value = '' }) => [atob(key), atob(value)] as const);
+    expect(await read()).toEqual(new Map(wanted));
+    const scan = sharedScan(path);
+    const shared = [scan(['/pods/'], (_key, value) => String(value)), scan(['/pods/5'], (_key, value) => value.length)];
+    const lengths = wanted
+      .filter(([key]) => key.startsWith('/pods/5'))
+      .map(([key, value]) => [key, value.length] as const);
+    expect(await Promise.all(shared)).toEqual([new Map(wanted), new Map(lengths)]);
   };
 
   await until('etcd responds', () => call('kv/range', { key: btoa('/') }));

@@ -1,6 +1,7 @@
 import type { SavedMachine } from '../../backup-archive/machine-files.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import { fenceKubeadmMachine } from '../../change/recovery/fence-kubeadm.ts';
+import type { Learned } from '../../change/recovery/rewind/learned.ts';
 import { restoreData } from '../../change/recovery/rewind/member-data.ts';
 import { highestRevision } from '../../change/recovery/rewind/revision.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
@@ -9,12 +10,14 @@ import type { Context } from '../../core/context.ts';
 import { hostPort } from '../../core/network/host-port.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/time/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf } from '../../node/facts/layout.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import { machinesOf } from '../../spec/types.ts';
 import { newRevision, type RestoreSource, revisionStep } from '../restore/fence.ts';
-import { API_DEADLINE_MS, type Ready } from '../restore/start.ts';
+import { snapshotSupply } from '../restore/snapshot.ts';
+import { API_DEADLINE_MS } from '../restore/start.ts';
 import { renewExpiredSteps } from './expired.ts';
 import { filesOfStage, putFiles } from './files.ts';
 import finishMember from './finish-restored-member.sh';
@@ -28,7 +31,7 @@ export interface KubeadmSource extends Omit<RestoreSource, 'material'>, Targets 
   readonly savedDir: string;
 }
 
-type Run = (ctx: Context, remote: Machine) => Promise<unknown>;
+type Run = (ctx: Context, remote: Machine, fleet: Fleet) => Promise<unknown>;
 
 function stepOn(machine: string, id: string, title: string, why: string, run: Run): Step {
   return {
@@ -37,7 +40,7 @@ function stepOn(machine: string, id: string, title: string, why: string, run: Ru
     machine,
     title,
     why,
-    run: (ctx, { fleet }) => run(ctx, fleet.machine(machine)),
+    run: (ctx, { fleet }) => run(ctx, fleet.machine(machine), fleet),
   };
 }
 
@@ -48,7 +51,7 @@ export function fencePhase({ meta, restored, leftOut, savedDir }: KubeadmSource)
       'fence',
       'stop its control plane, and move its manifests and data aside',
       'nothing may serve or vote with the old data',
-      async (ctx, remote) => {
+      async (ctx, remote): Promise<Learned> => {
         const revisions = await fenceKubeadmMachine(ctx, remote, savedDir, saved?.layout.member);
         return { seenRevision: highestRevision(revisions, meta.revision) };
       },
@@ -101,14 +104,19 @@ export function membersPhase(source: KubeadmSource): Phase {
   return {
     id: 'restore-members',
     title: 'Restore the etcd members',
-    plan: (_spec, _observed, results = []) =>
-      members.flatMap(({ saved, member: { name, peerUrls, dataDir = '', walDir = '' } }) => [
+    plan: (_spec, _observed, results = []) => {
+      const supply = snapshotSupply(
+        source,
+        members.map(({ saved }) => saved.name),
+      );
+      return members.flatMap(({ saved, member: { name, peerUrls, dataDir = '', walDir = '' } }) => [
         stepOn(
           saved.name,
           'snapshot',
           `restore the snapshot of ${meta.takenAt} (revision ${meta.revision}) into ${dataDir}`,
           'all members begin with the same data, in a new etcd cluster',
-          async (ctx, remote) => {
+          async (ctx, remote, fleet) => {
+            await supply(ctx, fleet, saved.name);
             const member = { name, peerUrls: peerUrls.join(','), cluster, dataDir, etcdutl: etcdutl[saved.name] };
             await restoreData(ctx, remote, member, source, newRevision(source, results));
             await remote.exec(ctx, ['sh', '-c', renderScript(finishMember), 'finish', dataDir, walDir]);
@@ -124,7 +132,8 @@ export function membersPhase(source: KubeadmSource): Phase {
             await startUnit(ctx, remote, saved.layout.components.etcd?.unit ?? 'kubelet.service');
           },
         ),
-      ]),
+      ]);
+    },
   };
 }
 
@@ -159,7 +168,7 @@ export function startPhase({ meta, restored, ca, hasEndpoint, savedDir }: Kubead
         lane: SERIAL_LANE,
         title: `wait until ${count(servers.length, 'API server')}${hasEndpoint ? ` and ${endpoint.url}` : ''} answer`,
         why: 'clients connect through this endpoint',
-        run: async (ctx, { fleet }): Promise<Ready> => {
+        run: async (ctx, { fleet }): Promise<Learned> => {
           const deadlineMs = API_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
           const awaitReady = ({ host, port }: (typeof servers)[number]) =>
             waitFor(

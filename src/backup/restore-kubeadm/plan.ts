@@ -37,7 +37,7 @@ export async function planKubeadmRestore(
   etcdToken: string,
   bundle: BundleOpener | undefined,
 ): Promise<{ readonly plan: ChangePlan; readonly notes: readonly string[] }> {
-  const { meta, snapshotPath } = backup;
+  const { meta, snapshotPath, label } = backup;
   const etcdutl = await nearestEtcdutl(ctx, meta.etcdVersion, bundle);
   const targets = chooseTargets(fleet.spec, observed, backup);
   const versions = versionWarnings(fleet.spec, backup, etcdutl);
@@ -51,7 +51,7 @@ export async function planKubeadmRestore(
     if (saved.layout.member) paths[saved.name] = (await nearestEtcdutl(ctx, meta.etcdVersion, bundle, arch)).path;
   }
   const savedDir = replacedFilesDir();
-  const source: KubeadmSource = { meta, snapshotPath, etcdToken, etcdutl: paths, savedDir, ...targets };
+  const source: KubeadmSource = { meta, snapshotPath, label, etcdToken, etcdutl: paths, savedDir, ...targets };
   const dataDirs = new Map(
     targets.restored.flatMap(({ saved: { name, layout } }) =>
       layout.member?.dataDir ? [[name, layout.member.dataDir] as const] : [],

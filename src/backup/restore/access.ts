@@ -1,8 +1,7 @@
 // A restore's part in keeping revoked access revoked (src/change/recovery/rewind/revocations.ts).
-import { readSnapshotKeys } from '../../backup-archive/snapshot-keys.ts';
+
 import type { ChangePlan } from '../../change/engine/change-cluster.ts';
 import { keepingRevocations } from '../../change/recovery/rewind/revocations.ts';
-import { readStoredAccess } from '../../change/recovery/rewind/stored-access.ts';
 import { END_TOKENS_COMMAND } from '../../cluster/kube/access/access.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -12,6 +11,7 @@ import { etcdMachines } from '../../spec/types.ts';
 import type { OpenBackup } from '../open-backup.ts';
 import { etcdPrefixOf } from '../saved-machines.ts';
 import { BACKUP_SOURCE } from './rewind.ts';
+import { storedIn } from './stored.ts';
 
 /** Changes nothing. Throws ARCHIVE_DAMAGED. */
 export async function withRevocations(
@@ -23,9 +23,7 @@ export async function withRevocations(
 ): Promise<ChangePlan> {
   await warnOfOlderKeys(ctx, fleet, observed, backup);
   const prefix = etcdPrefixOf(backup);
-  const access = await readStoredAccess(prefix, (prefixes) =>
-    readSnapshotKeys(backup.snapshotPath, prefixes, (_key, value) => value),
-  );
+  const { access } = await storedIn(backup);
   const members = etcdMachines(fleet.spec).map(({ name }) => name);
   const saved = { access, revision: backup.meta.revision };
   const rewind = { source: BACKUP_SOURCE, members, witnesses: members, prefix, saved };

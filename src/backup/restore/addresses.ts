@@ -7,6 +7,7 @@ import { issueCredentials, stopComponents } from '../../change/move/host.ts';
 import { endPeerRedirects } from '../../change/move/members.ts';
 import { restartPodsStep } from '../../change/move/pods.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
+import { learnedFrom } from '../../change/recovery/rewind/learned.ts';
 import { addressOfUrl } from '../../cluster/addons/api-users.ts';
 import { formerAddresses, MOVE_MARK, moveMarkOf } from '../../cluster/view/moved-hosts.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
@@ -44,12 +45,6 @@ function endedServers(spec: ClusterSpec, machine: MachineSpec, facts: MachineFac
     .filter((address) => !isCurrent(spec, address) && !served.includes(address));
 }
 
-/** The result of the step that reads the restored cluster record. */
-export interface MovedSinceBackup {
-  readonly movedMachines: readonly string[];
-  readonly hasNewEndpoint: boolean;
-}
-
 const PROXY_STEP: Step = {
   id: 'kube-proxy',
   lane: SERIAL_LANE,
@@ -62,8 +57,7 @@ export const restartMovedPods: Phase = {
   id: 'restart-moved-pods',
   title: 'Give pods the new addresses',
   plan: (spec, observed, results = []) => {
-    const found = (results as readonly Partial<MovedSinceBackup>[]).find((result) => result.movedMachines);
-    const { movedMachines = [], hasNewEndpoint } = found ?? {};
+    const { movedMachines = [], hasNewEndpoint } = learnedFrom(results);
     const moved = spec.machines.filter(({ name }) => movedMachines.includes(name) && observed.machines[name]?.facts);
     return [...(hasNewEndpoint ? [PROXY_STEP] : []), ...moved.filter(isNode).map(restartPodsStep)];
   },

@@ -16,14 +16,20 @@ import { initialCluster, peerURL } from '../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR, UNPROVED_MARK } from '../../node/paths.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { newRevision, type RestoreSource } from './fence.ts';
+import { snapshotSupply } from './snapshot.ts';
 
 export function restoreMembers(source: RestoreSource): Phase {
   const { takenAt, revision } = source.meta;
   return {
     id: 'restore-members',
     title: 'Restore the etcd members',
-    plan: (spec, observed, results = []) =>
-      etcdMachines(spec).flatMap((machine): Step[] => {
+    plan: (spec, observed, results = []) => {
+      const members = etcdMachines(spec);
+      const supply = snapshotSupply(
+        source,
+        members.map(({ name }) => name),
+      );
+      return members.flatMap((machine): Step[] => {
         const input = fileGroupInput(spec, observed, machine);
         if (input === undefined) return [];
         const about = { lane: machine.name, machine: machine.name };
@@ -33,8 +39,16 @@ export function restoreMembers(source: RestoreSource): Phase {
             id: `${machine.name}/snapshot`,
             title: `restore the snapshot of ${takenAt} (revision ${revision})`,
             why: 'all members begin with the same data, in a new etcd cluster',
-            run: (ctx, { fleet }) =>
-              restoreData(ctx, fleet.machine(machine.name), ownMember(input), source, newRevision(source, results)),
+            run: async (ctx, { fleet }) => {
+              await supply(ctx, fleet, machine.name);
+              await restoreData(
+                ctx,
+                fleet.machine(machine.name),
+                ownMember(input),
+                source,
+                newRevision(source, results),
+              );
+            },
           },
           {
             ...about,
@@ -44,7 +58,8 @@ export function restoreMembers(source: RestoreSource): Phase {
             run: (ctx, tools) => startMemberAlone(ctx, tools, input),
           },
         ];
-      }),
+      });
+    },
   };
 }
 

@@ -1,16 +1,11 @@
 // The first part of a restore: stops the old control plane everywhere, keeps its data aside, and finds the highest
 // revision that clients may have seen.
 
-import type { ArchiveMeta } from '../../backup-archive/format.ts';
+import type { ArchiveLabel, ArchiveMeta } from '../../backup-archive/format.ts';
 import type { Phase, Step } from '../../change/plan/step.ts';
+import { type Learned, learnedFrom } from '../../change/recovery/rewind/learned.ts';
 import { RESTORE_DEADLINE_MS } from '../../change/recovery/rewind/member-data.ts';
-import {
-  highestRevision,
-  raisedRevisionIn,
-  readSeenRevision,
-  revisionBump,
-  type Seen,
-} from '../../change/recovery/rewind/revision.ts';
+import { highestRevision, readSeenRevision, revisionBump } from '../../change/recovery/rewind/revision.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { runsEtcd } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -33,6 +28,8 @@ export interface RestoreSource {
   readonly meta: ArchiveMeta;
   /** The snapshot's path on this host. */
   readonly snapshotPath: string;
+  /** Names the backup's file on the machines. */
+  readonly label?: ArchiveLabel | undefined;
   readonly material: SharedMaterial;
   /** The new etcd cluster token, so that the restored cluster rejects members of the old cluster. */
   readonly etcdToken: string;
@@ -40,8 +37,8 @@ export interface RestoreSource {
 
 /** Where the restored cluster continues: above every revision that clients may have seen. */
 export function newRevision({ meta }: Pick<RestoreSource, 'meta'>, results: readonly unknown[]): number {
-  const seen = results.flatMap((result) => (result as Partial<Seen> | undefined)?.seenRevision ?? []);
-  return raisedRevisionIn(results) ?? meta.revision + revisionBump(meta.revision, Math.max(0, ...seen));
+  const { raisedRevision, seenRevision = 0 } = learnedFrom(results);
+  return raisedRevision ?? meta.revision + revisionBump(meta.revision, seenRevision);
 }
 
 export function fenceControlPlanes(source: RestoreSource): Phase {
@@ -83,7 +80,7 @@ function fenceSteps(spec: ClusterSpec, observed: Observation, machine: MachineSp
       id: `${name}/fence`,
       title: `stop its control plane${hasData ? ', and move its data aside' : ''}`,
       why: 'nothing may serve or vote with the old data',
-      run: async (ctx, { fleet }): Promise<Seen> => {
+      run: async (ctx, { fleet }): Promise<Learned> => {
         const argv = ['sh', '-c', FENCE_SCRIPT, 'fence', runsEtcd(spec, machine) ? 'yes' : 'no', name];
         const { stdout } = await fleet.machine(name).exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS });
         return { seenRevision: highestRevision(stdout, source.meta.revision) };
@@ -137,6 +134,8 @@ export function revisionStep(name: string): Step {
     id: `${name}/revision`,
     title: 'read the highest revision that the node may have seen',
     why: 'the restored revision must be higher',
-    run: async (ctx, { fleet }): Promise<Seen> => ({ seenRevision: await readSeenRevision(ctx, fleet.machine(name)) }),
+    run: async (ctx, { fleet }): Promise<Learned> => ({
+      seenRevision: await readSeenRevision(ctx, fleet.machine(name)),
+    }),
   };
 }

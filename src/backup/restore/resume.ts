@@ -1,7 +1,9 @@
 // An interrupted restore is finished with the same backup. Once its API has started, a second run keeps the data.
+
 import type { ArchiveMeta } from '../../backup-archive/format.ts';
 import { type Phase, type RepairPhase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import { writeMarks } from '../../change/records/rewind-marks.ts';
+import { type Learned, learnedFrom } from '../../change/recovery/rewind/learned.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { holdsMember, unfinishedError, unfinishedRewind } from '../../cluster/view/unfinished-rewind.ts';
 import { hasReached, type RewindMark } from '../../node/facts/rewind-mark.ts';
@@ -49,12 +51,6 @@ export function unlessContinued(meta: ArchiveMeta, phases: readonly Phase[]): re
   });
 }
 
-/** The result of the first step. */
-interface Begun {
-  readonly marked: readonly string[];
-  readonly raisedRevision?: number;
-}
-
 export const CONTINUE_STEP = 'continue';
 
 /** Before the first change, and again for machines that have started since. Its plan throws RESTORE_UNFINISHED. */
@@ -62,14 +58,14 @@ export function beginRestore({ found, meta, wasLatest }: ChosenBackup, members: 
   return {
     id: 'record-restore',
     title: 'Record the restore',
-    plan: (_spec, observed, results = []): readonly Step<Begun>[] => {
+    plan: (_spec, observed, results = []): readonly Step<Learned>[] => {
       const earlier = unfinishedRestore(observed);
       if (wasLatest && earlier !== undefined && !isOf(earlier, meta))
         throw unfinishedError(earlier, `; or choose the latest backup by its name: quorate restore ${found.name}`);
       const marked = Object.values(observed.machines).flatMap(({ name, facts }) => (facts ? name : []));
-      if (results.some((result) => (result as Partial<Begun>).marked?.join() === marked.join())) return [];
+      if (learnedFrom(results).marked?.join() === marked.join()) return [];
       const mark = continued(observed, meta);
-      const run: Step<Begun>['run'] = async (ctx, { fleet }) => {
+      const run: Step<Learned>['run'] = async (ctx, { fleet }) => {
         const name = await shareBackup(ctx, fleet, observed, found);
         const backup = { name, takenAt: meta.takenAt, contentHash: meta.contentHash, wasLatest };
         await writeMarks(

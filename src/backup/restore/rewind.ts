@@ -1,14 +1,12 @@
 // A restore's part in the rule for an API that goes back in time (src/change/recovery/rewind).
 
 import type { Phase } from '../../change/plan/step.ts';
-import { readFromSnapshot } from '../../change/recovery/rewind/older-api.ts';
 import { confirmAttachments, detachMovedPhase, stopNewerPodsPhase } from '../../change/recovery/rewind/phases.ts';
 import { connectBriefly } from '../../cluster/kube/connect.ts';
-import { once } from '../../core/concurrency.ts';
 import { caHashesOf, hasClusterFiles, hashesIn } from '../../node/facts/joined.ts';
 import { certificatePath } from '../../pki/names.ts';
 import type { OpenBackup } from '../open-backup.ts';
-import { etcdPrefixOf } from '../saved-machines.ts';
+import { storedIn } from './stored.ts';
 
 export const BACKUP_SOURCE = 'the backup';
 
@@ -26,7 +24,6 @@ interface RewindPhases {
 /** `members`: the machines with a restored etcd member. */
 export function rewindPhases(backup: OpenBackup, members: readonly string[]): RewindPhases {
   const { objects } = backup.meta;
-  const prefix = etcdPrefixOf(backup);
   const cas = hashesIn(Buffer.from(backup.files.get(certificatePath('ca').slice(1)) ?? '').toString());
   // The counts cover only the default prefix.
   const mayAttach = Boolean(objects.volumeattachments) || !objects.minions;
@@ -34,7 +31,7 @@ export function rewindPhases(backup: OpenBackup, members: readonly string[]): Re
     beforeApi: stopNewerPodsPhase({
       source: BACKUP_SOURCE,
       members,
-      read: once(() => readFromSnapshot(backup.snapshotPath, prefix)),
+      read: async () => (await storedIn(backup)).api,
       present: connectBriefly,
       // A kubeadm cluster may have its CA at another path.
       isMember: (facts) =>

@@ -9,6 +9,7 @@ import { nodeBalancerSteps } from '../../change/load-balancers/node-balancers.ts
 import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import type { Toolbox } from '../../change/plan/toolbox.ts';
 import { writeMarks } from '../../change/records/rewind-marks.ts';
+import type { Learned } from '../../change/recovery/rewind/learned.ts';
 import { forgetRevisionsSteps } from '../../change/recovery/rewind/phases.ts';
 import { revisionStamp } from '../../change/recovery/rewind/revision.ts';
 import { recordStageStep } from '../../change/upgrade/stage/record.ts';
@@ -37,23 +38,12 @@ import { renderScript } from '../../node/scripts/script.ts';
 import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes, isNode, loadBalancers } from '../../spec/types.ts';
-import type { MovedSinceBackup } from './addresses.ts';
 import { newRevision, type RestoreSource } from './fence.ts';
 import podSandboxes from './pod-sandboxes.sh';
 import { damagedRecordWarning } from './stage.ts';
 
 /** Three API servers at once need half a minute on two cores. */
 export const API_DEADLINE_MS = 240_000;
-
-/** What the step `endpoint` returns. */
-export interface Ready {
-  readonly apiReadyAtMs: number;
-}
-
-export function apiReadyTime(results: readonly unknown[]): number {
-  const times = results.flatMap((result) => (result as Partial<Ready> | undefined)?.apiReadyAtMs ?? []);
-  return times[0] ?? Date.now();
-}
 
 export function startApiServers({ meta, material }: RestoreSource): Phase {
   return {
@@ -75,7 +65,7 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
         lane: SERIAL_LANE,
         title: `wait until ${spec.endpoint.url} answers`,
         why: 'clients connect through this endpoint',
-        run: async (ctx, { fleet }): Promise<Ready> => {
+        run: async (ctx, { fleet }): Promise<Learned> => {
           const { url } = spec.endpoint;
           // API servers read all objects into their caches first.
           const deadlineMs = API_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
@@ -111,11 +101,7 @@ export function resumeNodes(source: Pick<RestoreSource, 'meta'>): Phase {
 }
 
 /** Only nodes in the restored record: other nodes may have been joined manually. */
-async function removeOldNodes(
-  ctx: Context,
-  { fleet, ...tools }: Toolbox,
-  observed: Observation,
-): Promise<MovedSinceBackup> {
+async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox, observed: Observation): Promise<Learned> {
   const kube = await tools.kube(ctx);
   const { record, unreadableRecord, nodes, clusterConfiguration } = await readKube(kube);
   if (unreadableRecord) ctx.emit('warning', { text: damagedRecordWarning(unreadableRecord), isLeftUndone: true });

@@ -13,11 +13,12 @@ import { killProgram } from '../machine/processes.ts';
 import { type Phase, type RepairPhase, SERIAL_LANE, type Step } from '../plan/step.ts';
 import { type MarkContent, writeMarks } from '../records/rewind-marks.ts';
 import type { Rewind } from './rewind/gate.ts';
+import { learnedFrom } from './rewind/learned.ts';
 import { etcdPrefixIn, readFromMembers } from './rewind/older-api.ts';
 import { confirmAttachments, detachMovedPhase, forgetRevisionsSteps, stopNewerPodsPhase } from './rewind/phases.ts';
 import { recordEnd, recordStage } from './rewind/progress.ts';
 import { keptMembers, raiseRevisionPhase } from './rewind/raise-revision.ts';
-import { raisedRevisionIn, revisionStamp } from './rewind/revision.ts';
+import { revisionStamp } from './rewind/revision.ts';
 import { type AccessRewind, keepingRevocations } from './rewind/revocations.ts';
 
 /** An API server reads all objects into its caches first. */
@@ -72,7 +73,7 @@ function phasesOf(
     read: (ctx, hosts) => readFromMembers(ctx, hosts, prefix, 'l'),
     preview: (ctx, hosts) => readFromMembers(ctx, hosts, prefix, 's'),
   };
-  const revisionIn = (results: readonly unknown[]) => raisedRevisionIn(results) ?? mark.raisedRevision ?? 0;
+  const revisionIn = (results: readonly unknown[]) => learnedFrom(results).raisedRevision ?? mark.raisedRevision ?? 0;
   const stopApi: Phase = {
     id: stop?.id ?? 'stop-api-servers',
     title: stop?.title ?? 'Stop the API servers',

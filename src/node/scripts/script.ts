@@ -44,6 +44,7 @@ import movingVolume from './lib/moving-volume.sh';
 import originals from './lib/originals.sh';
 import ownHost from './lib/own-host.sh';
 import ownProcesses from './lib/own-processes.sh';
+import peerTls from './lib/peer-tls.sh';
 import podNetworks from './lib/pod-networks.sh';
 import portHolders from './lib/port-holders.sh';
 import privateVolumes from './lib/private-volumes.sh';
@@ -115,6 +116,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   originals,
   'own-host': ownHost,
   'own-processes': ownProcesses,
+  'peer-tls': peerTls,
   'pod-networks': podNetworks,
   'private-volumes': privateVolumes,
   'port-holders': portHolders,

@@ -1,6 +1,5 @@
 // What the older API will say about pods and volumes. It is read from etcd's data, because no API server may run yet.
 
-import { readSnapshotKeys } from '../../../backup-archive/snapshot-keys.ts';
 import { LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from '../../../cluster/etcd/deadline.ts';
 import { etcdctl, parseJson, queryAnyMember } from '../../../cluster/etcd/etcdctl.ts';
 import { storedMessage } from '../../../cluster/etcd/stored-object.ts';
@@ -67,11 +66,6 @@ type ReadKeys = (
   reduce: (key: string, value: Buffer) => Kept,
 ) => Promise<ReadonlyMap<string, Kept>>;
 
-/** Throws ARCHIVE_DAMAGED. */
-export function readFromSnapshot(path: string, prefix: string): Promise<OlderApi> {
-  return readOlderApi(prefix, (prefixes, reduce) => readSnapshotKeys(path, prefixes, reduce));
-}
-
 /** `consistency`: `s` also works without a quorum. Throws ETCD_UNAVAILABLE. */
 export function readFromMembers(
   ctx: Context,
@@ -116,7 +110,7 @@ export async function* keysBelow(
   }
 }
 
-async function readOlderApi(prefix: string, read: ReadKeys): Promise<OlderApi> {
+export async function readOlderApi(prefix: string, read: ReadKeys): Promise<OlderApi> {
   const prefixOf = (resource: Resource) => `${prefix}/${resource}/`;
   const found = await read(RESOURCES.map(prefixOf), (key, value) => {
     if (key.startsWith(prefixOf('pods'))) return { pod: decodePod(value) };

@@ -12,6 +12,7 @@ import { incompletePlan } from '../../plan/warnings.ts';
 import { hasFailed, resetAttachments } from './attachments.ts';
 import forgetRevisions from './forget-revisions.sh';
 import { type Rewind, rewindGate } from './gate.ts';
+import { type Learned, learnedFrom } from './learned.ts';
 import { describeMove, findMoves, type MovedVolume } from './moved-volumes.ts';
 import {
   describePod,
@@ -38,17 +39,9 @@ export interface RewindReport {
   readonly movedVolumes: readonly MovedVolume[];
 }
 
-interface Rewound extends RewindReport {
-  /** The VolumeAttachments that had an error in the older state. Nothing waits for them. */
-  readonly failedAttachments: readonly string[];
-}
-
 export function rewindReportOf(results: readonly unknown[]): RewindReport {
-  const reports = results as readonly (Partial<RewindReport> | undefined)[];
-  return {
-    stoppedPods: reports.flatMap((one) => one?.stoppedPods ?? []),
-    movedVolumes: reports.flatMap((one) => one?.movedVolumes ?? []),
-  };
+  const { stoppedPods = [], movedVolumes = [] } = learnedFrom(results);
+  return { stoppedPods, movedVolumes };
 }
 
 /** For the time when etcd has the older state, and no API server runs. */
@@ -104,7 +97,7 @@ async function namePods(ctx: Context, fleet: Fleet, observed: Observation, rewin
   ];
 }
 
-async function run(ctx: Context, fleet: Fleet, observed: Observation, rewind: Rewind): Promise<Rewound> {
+async function run(ctx: Context, fleet: Fleet, observed: Observation, rewind: Rewind): Promise<Learned> {
   const members = membersOf(fleet, rewind);
   const older = await rewind.read(ctx, members);
   // A kubelet that starts without an API knows only static pods, so it neither starts nor stops others.
@@ -192,7 +185,7 @@ export const confirmAttachments: Phase = {
           ctx,
           tools,
           Object.values(machines).flatMap(({ name, facts }) => (facts === undefined ? name : [])),
-          results.flatMap((one) => (one as Partial<Rewound>).failedAttachments ?? []),
+          learnedFrom(results).failedAttachments ?? [],
         ),
     },
   ],

@@ -1,5 +1,6 @@
 // Raises the revision of the members that a recovery keeps. etcd can do that only in a restore, so they are restored
 // from the newest of their own databases. They are stopped meanwhile, so an interrupted run can start over.
+
 import { join } from 'node:path';
 import type { Observation } from '../../../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../../core/concurrency.ts';
@@ -8,16 +9,29 @@ import { QuorateError } from '../../../core/errors.ts';
 import { workDir } from '../../../core/files/paths.ts';
 import { createScratchDir } from '../../../core/files/scratch.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
+import type { Machine } from '../../../machines/machine.ts';
+import { sha256On } from '../../../machines/remote-files.ts';
 import { peerURL } from '../../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR, FORMER_DATA_PREFIX } from '../../../node/paths.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { stopProgram } from '../../machine/processes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../plan/step.ts';
+import type { FileOn } from '../../software/transfer/private-copy.ts';
 import checkRaise from './check-raise.sh';
-import { databaseIn, newEtcdToken, RESTORE_DEADLINE_MS, type RestoredMember, restoreData } from './member-data.ts';
+import type { Learned } from './learned.ts';
+import {
+  databaseIn,
+  newEtcdToken,
+  passSnapshot,
+  RESTORE_DEADLINE_MS,
+  type RestoredMember,
+  restoreData,
+  SNAPSHOT_PATH,
+  uploadSnapshot,
+} from './member-data.ts';
 import readDatabase from './read-database.sh';
-import { type Raised, readSeenRevision, revisionBump } from './revision.ts';
+import { readSeenRevision, revisionBump } from './revision.ts';
 
 interface KeptMember extends Omit<RestoredMember, 'cluster'> {
   readonly machine: string;
@@ -46,7 +60,7 @@ export function raiseRevisionPhase(names: readonly string[], seenRevision = 0): 
     id: 'raise-revision',
     title: "Raise etcd's revision",
     precheck: (ctx, { fleet }, observed) => requireFit(ctx, fleet, keptMembers(fleet.spec, observed, names)),
-    plan: (spec, observed): readonly Step<Raised>[] => [
+    plan: (spec, observed): readonly Step<Learned>[] => [
       {
         id: 'revision',
         lane: SERIAL_LANE,
@@ -76,35 +90,43 @@ async function requireFit(ctx: Context, fleet: Fleet, members: readonly KeptMemb
   }
 }
 
-async function raise(ctx: Context, fleet: Fleet, members: readonly KeptMember[], seen: number): Promise<Raised> {
+async function raise(ctx: Context, fleet: Fleet, members: readonly KeptMember[], seen: number): Promise<Learned> {
   const stopped = await Promise.all(members.map((member) => stopAndRead(ctx, fleet, member)));
   const newest = stopped.reduce((best, one) => (one.revision > best.revision ? one : best));
   const raisedRevision = newest.revision + revisionBump(newest.revision, seen);
   const cluster = members.flatMap(({ name, peerUrls }) => peerUrls.split(',').map((url) => `${name}=${url}`)).join();
-  const source = { meta: newest, etcdToken: newEtcdToken(fleet.spec.name), isDatabase: true } as const;
-  const restore = (member: KeptMember, snapshotPath?: string) =>
-    restoreData(
-      ctx,
-      fleet.machine(member.machine),
-      { ...member, cluster },
-      { ...source, snapshotPath },
-      raisedRevision,
-    );
-  const others = stopped.filter((member) => member !== newest);
-  const scratch = others.length === 0 ? undefined : await createScratchDir(workDir(), 'database');
-  try {
-    const copy = scratch && join(scratch.path, 'db');
-    const options = { stdoutFile: copy, timeoutMs: RESTORE_DEADLINE_MS };
-    if (copy !== undefined) await fleet.machine(newest.machine).exec(ctx, ['cat', databaseIn(newest.dataDir)], options);
-    await Promise.all([restore(newest), ...others.map((member) => restore(member, copy))]);
-  } finally {
-    await scratch?.remove();
-  }
+  const source = { meta: newest, etcdToken: newEtcdToken(fleet.spec.name) };
+  const from = { machine: fleet.machine(newest.machine), path: databaseIn(newest.dataDir) };
+  const others = stopped.filter((member) => member !== newest).map(({ machine }) => fleet.machine(machine));
+  await copyDatabase(ctx, from, others);
+  await Promise.all(
+    stopped.map((member) => {
+      const data = { ...source, database: member === newest ? from.path : SNAPSHOT_PATH };
+      return restoreData(ctx, fleet.machine(member.machine), { ...member, cluster }, data, raisedRevision);
+    }),
+  );
   const former = `${newest.dataDir}${FORMER_DATA_PREFIX.slice(ETCD_DATA_DIR.length)}*`;
   ctx.emit('note', {
     text: `revision ${newest.revision} continues at ${raisedRevision}; the former data is in ${former}`,
   });
   return { raisedRevision };
+}
+
+/** It passes through this host only for members that cannot connect. */
+async function copyDatabase(ctx: Context, from: FileOn, members: readonly Machine[]): Promise<void> {
+  const distant = members.filter(({ isDistant }) => isDistant);
+  const reached =
+    distant.length === 0 ? [] : await passSnapshot(ctx, from, distant, await sha256On(ctx, from.machine, from.path));
+  const others = members.filter((member) => !reached.includes(member));
+  if (others.length === 0) return;
+  const scratch = await createScratchDir(workDir(), 'database');
+  try {
+    const copy = join(scratch.path, 'db');
+    await from.machine.exec(ctx, ['cat', from.path], { stdoutFile: copy, timeoutMs: RESTORE_DEADLINE_MS });
+    await mapLimit(others, MACHINES_AT_ONCE, (member) => uploadSnapshot(ctx, member, copy));
+  } finally {
+    await scratch.remove();
+  }
 }
 
 /** A member that exits on SIGTERM has written all that it has applied to its database. */

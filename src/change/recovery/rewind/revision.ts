@@ -7,20 +7,6 @@ import { RESTORED_PATH } from '../../../node/paths.ts';
 /** Enough for more than a week at 1500 writes a second. */
 export const REVISION_BUMP = 1_000_000_000;
 
-/** The result of a step that has found what clients may have seen. */
-export interface Seen {
-  readonly seenRevision: number;
-}
-
-/** The result of a step that knows where the cluster continues. */
-export interface Raised {
-  readonly raisedRevision: number;
-}
-
-export function raisedRevisionIn(results: readonly unknown[]): number | undefined {
-  return results.flatMap((result) => (result as Partial<Raised> | undefined)?.raisedRevision ?? []).at(-1);
-}
-
 /** The smallest multiple of a billion that is enough. A second restore of the same backup needs two billion. */
 export function revisionBump(revision: number, seen: number): number {
   const missing = Math.max(1, seen - revision + 1);

@@ -2,6 +2,7 @@
 # The copies of a move. Arguments: an action, the volume's name, its path on this machine, and what the action needs.
 set -eu
 . lib/moving-volume.sh
+. lib/peer-tls.sh
 action=$1
 locate "$2" "$3"
 shift 3
@@ -10,15 +11,6 @@ export LC_ALL=C
 
 # No program can set a ctime, and the inode shows a directory that has taken the place of another.
 list_files() { (cd "$data" && find . -printf '%y %i %C@ %s %p\0'); }
-
-# Standard input has a certificate and its key. They get no name, so they end with this process.
-read_credentials() {
-  file=$(mktemp /dev/shm/quorate-XXXXXX)
-  exec 7<> "$file"
-  rm "$file"
-  cat >&7
-  tls=cert=/proc/$$/fd/7,cafile=/proc/$$/fd/7,verify=1,commonname=$PEER_NAME,keepalive,keepidle=15,keepintvl=5,nodelay
-}
 
 case $action in
   # first|next|again live|last. Prints how many bytes the list of changed files has. `next`: the last list is copied.

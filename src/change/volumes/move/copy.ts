@@ -4,14 +4,12 @@ import { QuorateError } from '../../../core/errors.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { bytes } from '../../../core/terminal/format.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
-import { createCa } from '../../../pki/certificate.ts';
+import { peerCredentials } from '../../../pki/peer-credentials.ts';
 import { TRANSFER_PORT } from '../../../spec/network/ports.ts';
 import script from './copy-volume.sh';
 import { type Site, SLOW } from './host.ts';
 
 const PEER_NAME = 'quorate-volume-move';
-/** The hosts' clocks may be behind this one. */
-const BACKDATE_MS = 86_400_000;
 /** rsync's exit codes. Files of a volume in use shrink and vanish while they are read. */
 const PARTIAL = 23;
 const VANISHED = 24;
@@ -97,8 +95,7 @@ export class VolumeCopy {
 
 /** One connection, with a key of its own that both ends must have. Each end stops when the other fails. */
 async function connect(ctx: Context, from: Site, to: Site, pass: Pass, report?: Report): Promise<PassResult> {
-  const { certificate, privateKey } = await createCa(PEER_NAME, Date.now() - BACKDATE_MS);
-  const options = { stdin: certificate + privateKey, timeoutMs: 0 };
+  const options = { stdin: await peerCredentials(PEER_NAME), timeoutMs: 0 };
   const stop = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
   let onListening = (): void => {};
