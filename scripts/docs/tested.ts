@@ -162,6 +162,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     ssh: 'clusters/pipeline',
     never: 'an upgrade with either; NodeLocal DNSCache',
   },
+  'transfers between hosts': { local: NO, ssh: 'clusters/transfers' },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': {
     local: 'clusters/external',

@@ -6,7 +6,7 @@ const ROLLS =
 const JOINS =
   'life operations change/etcd clusters/settings clusters/external clusters/terraform clusters/promote clusters/corrections reports/address';
 const RESTORES =
-  'main life operations loss/interrupted clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
+  'main life operations loss/interrupted clusters/total-loss clusters/ssh clusters/fips clusters/large-database clusters/transfers';
 const BACKUPS = `${RESTORES} clusters/same-name loss/backups loss/snapshots adopt/restore adopt/adopt adopt/operate`;
 const DRILLS = 'drills life/extras alerts monitoring/alerts clusters/reboot clusters/prediction';
 const CILIUM =
@@ -61,7 +61,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/recovery': `${RESTORES} reports/split-brain adopt/restore histories`,
   'src/change/recovery/rewind': `${RESTORES} clusters/revocations clusters/cut-off-worker clusters/second-writer adopt/second-writer reports/split-brain adopt/restore`,
   'src/change/software': `${CHANGES} ${OWN}`,
-  'src/change/software/transfer': `contract/transfers ${OVER_SSH}`,
+  'src/change/software/transfer': `contract/transfers clusters/transfers ${OVER_SSH}`,
   'src/change/up': `${CHANGES} ${PHASES}`,
   'src/change/upgrade/stage': 'life/years adopt/stages',
   'src/change/volumes': `${CHANGES} ${PHASES} clusters/reboot clusters/volumes`,

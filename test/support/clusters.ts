@@ -149,6 +149,7 @@ const CLUSTERS = {
   'e2e-offline': ['10.93.2', { ...SSH, ...SMALL, kubernetesVersion: PREVIOUS_MINOR }, { storage: { local: true } }],
   'e2e-rewind': ['10.93.43', SSH, { storage: { local: true } }],
   'e2e-volumes': ['10.93.45', { ...SSH, controlPlanes: 1, cni: 'flannel' }, { storage: { local: true } }],
+  'e2e-transfers': ['10.93.72', { ...SSH, workers: 1, kubernetesVersion: PREVIOUS_MINOR }],
   'e2e-ssh': ['10.93.0', { ...SSH, workers: 1 }],
   'e2e-same-name': ['10.93.61', { ...SSH, ...ALONE }],
   'e2e-subnets': [
