@@ -197,6 +197,8 @@ const CLUSTERS = {
       services: { addresses: ['10.93.8.200-10.93.8.209'] },
       gateway: true,
       allowSchedulingOnControlPlanes: true,
+      // The worker's heartbeats follow its slow clock.
+      controllerManager: { extraArgs: { 'node-monitor-grace-period': '10m' } },
     },
   ],
   'vm-single': ['172.29.79', { ...SSH, ...ALONE }, LOW_DISK_THRESHOLDS],

@@ -22,6 +22,8 @@ it('Debian 13 holds the virtual IP of a healthy cluster', async () => {
 
 it('HAProxy, keepalived and sshd outlive a process that takes all memory', async () => {
   const { vm, operator } = server();
+  // A load balancer has no kubelet to set this, and the kernel would refuse the allocation.
+  await vm.must('sysctl vm.overcommit_memory=1');
   const start = () => vm.must(`systemd-run --property OOMScoreAdjust=${CRITICAL_POD_SCORE} ${RUNAWAY.join(' ')}`);
   await expectToOutliveRunaway(vm, ['haproxy', 'keepalived', 'ssh'], start);
   expect(await operator.kubectl(['get', '--raw', '/readyz'])).toBe('ok');

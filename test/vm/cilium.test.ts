@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
 import { shellJoin } from '../../src/core/text.ts';
 import { readMachineReport } from '../../src/diagnosis/gather/machine-report.ts';
@@ -20,6 +20,9 @@ import { useServer } from './support/server.ts';
 import { VM_DEADLINE } from './support/vm.ts';
 import { expectWeb, GREETING, NODE_PORT, WEB_IMAGE } from './support/web.ts';
 
+// Building the cluster can take more than an hour.
+vi.setConfig({ testTimeout: 3 * 3_600_000 });
+
 const PREFIX = '10.93.8';
 const [THIS_HOST, CONTROL_PLANE] = [`${PREFIX}.1`, `${PREFIX}.11`];
 /** Only the VM dials it, and the VM's gateway has no uplink. */
@@ -32,6 +35,8 @@ const server = useServer('vm-cilium', {
   prefix: PREFIX,
   bridge: 'q-vm-bpf',
   keyPath: hosts.keyPath,
+  // With the real clock, periodic work leaves a slow host too little CPU to start a sandbox within the kubelet's limit.
+  clock: 'slow, dated',
   add: async (root) => {
     await addImagesOf('vm-cilium')(root);
     await addRemoteClang(root, THIS_HOST);

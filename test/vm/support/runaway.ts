@@ -19,6 +19,8 @@ export async function expectToOutliveRunaway(
 done`);
   const before = await processes();
   expect(before).toMatch(/^(\S+( [1-9]\d*)+ score -(999|1000)\n?)+$/);
+  // The kernel kills the host's other services first, and the VM loses its address with the DHCP client.
+  await vm.must('for pid in $(pgrep -x dhcpcd); do echo -1000 > /proc/$pid/oom_score_adj; done');
   await start();
   const kills = "dmesg | grep -o 'Killed process .*'";
   const ofRunaway = `total-vm:167[0-9]{5}kB.*oom_score_adj:${CRITICAL_POD_SCORE}`;
