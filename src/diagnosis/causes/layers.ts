@@ -14,6 +14,10 @@ function brokenFor(own: readonly string[], lowest: ReadonlyMap<string, Situation
   return [...lowest].flatMap(([name, { isLocal }]) => (isLocal ? [] : name));
 }
 
+/** etcd uses no API server, so it needs no load balancer. */
+const mayCause = (cause: Situation, finding: Situation): boolean =>
+  cause.fails !== 'node-balancers' || finding.breaks !== 'etcd-members';
+
 /** Within a layer, the earlier finding is the cause. The order of the others is kept. */
 export function lowestLayers(findings: readonly Situation[]): readonly Cause[] {
   const lowest = new Map<string, Situation>();
@@ -22,7 +26,7 @@ export function lowestLayers(findings: readonly Situation[]): readonly Cause[] {
     const machines = machinesOf(finding);
     const { on = machines, isContained, layer } = finding;
     const names = on === 'any' ? brokenFor(machines, lowest) : on;
-    const causes = names.flatMap((name) => lowest.get(name) ?? []);
+    const causes = names.flatMap((name) => lowest.get(name) ?? []).filter((cause) => mayCause(cause, finding));
     // No fault of the cluster puts something foreign on a host.
     const mayFollow = layer !== 'machine' && finding.place !== 'host';
     if (mayFollow && causes.length > 0 && causes.length === names.length) causesOf.set(finding, causes);

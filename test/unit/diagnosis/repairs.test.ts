@@ -125,6 +125,20 @@ it.each([
   expect(situationsIn(seen).map(({ title }) => title)).toEqual(titles);
 });
 
+it("a member that is down is no consequence of its node's load balancer", async () => {
+  const balanced = makeSpec({ overrides: { loadBalancer: { type: 'haproxy', nodeLocal: true } } });
+  const down = withMembers(longAfterBoot(await healthyCluster(balanced)), (one) =>
+    one.name === 'cp3' ? { ...one, status: undefined } : one,
+  );
+  const observed = withFacts(down, 'cp3', ({ endpoint }) => ({
+    endpoint: endpoint && { ...endpoint, nodeBackends: { cp1: 'DOWN', cp2: 'DOWN', cp3: 'DOWN' } },
+  }));
+  expect(judge(balanced, { observed }).situations.map(({ id }) => id)).toEqual([
+    'etcd-member-lost',
+    'load-balancer-trouble',
+  ]);
+});
+
 describe('a peer URL', () => {
   const advertising = (seen: Seen, name = 'cp3', url = LOOPBACK) =>
     withFacts(seen, name, ({ layout }) => ({
