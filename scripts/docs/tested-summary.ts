@@ -49,7 +49,7 @@ const NEVER = `## Never run
 
 - Physical servers, and real fence devices: a BMC, a PDU or a hypervisor.
 - Ubuntu itself, for which a modified Debian stands in. A cluster on arm64.
-- Cilium on a stock kernel, and a machine with a stock kernel that runs out of memory.
+- A healthy cluster with Cilium on a stock kernel, and a node with a stock kernel that runs out of memory.
 - quorate on macOS or Windows.
 - Upstream's release servers, and so their binaries, images and signatures.
 - A real cloud. The AWS module and the cloud controller manager have run against an emulator.

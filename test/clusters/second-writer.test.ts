@@ -1,4 +1,5 @@
 // No two pods write one volume when the API goes back in time. Each test needs the one before it.
+// Of five PostgreSQL servers, four get new pods, and two of those swap their nodes. Then the API is taken back.
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Databases } from '../support/applications/second-writer.ts';
