@@ -1,4 +1,4 @@
-// The watcher fences a worker at once if its BMC reports "off", and in no case that only looks alike.
+// The watcher fences a machine at once if its BMC reports "off", and in no case that only looks alike.
 // QUORATE_TEST_REPEATS repeats each case. The watcher of the checkout QUORATE_TEST_PEER takes every other power cut.
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -8,6 +8,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Figures, renderColumns } from '../../bench/report.ts';
 import { openFleet } from '../../src/change/open/open-fleet.ts';
+import { COMPONENT_LEASES } from '../../src/cluster/kube/elections.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { podsOf } from '../life/applications/objects.ts';
@@ -31,6 +32,8 @@ const RACK = 'fast-hosts';
 const FILE = clusterFile(CLUSTER);
 const WORKERS = ['w1', 'w2'];
 const PLANES = ['cp1', 'cp2', 'cp3'];
+/** The test itself uses cp1. */
+const WITH_BMC = [...WORKERS, 'cp2', 'cp3'];
 const PORTS = { single: 30_432, replicated: 30_433 };
 const SHOP = 'shop';
 const SLOWLY = { everyMs: 2_000 };
@@ -58,7 +61,7 @@ const logs = (pattern: RegExp) => until(`the watcher logs ${pattern}`, async () 
 const nodeOf = (...pod: readonly string[]) => kubectl('get', 'pods', ...pod, '-o', 'jsonpath={..spec.nodeName}');
 const clientOf = (port: number) => new DatabaseClient(rack.machine('cp1').address, port);
 
-/** Returns when it has checked both BMCs. */
+/** Returns when it has checked all BMCs. */
 async function startWatcher(launcher = LAUNCHER): Promise<void> {
   await stopWatcher();
   const watcher = execa(launcher, ['node', 'fence', '--watch', '-f', FILE], { all: true, reject: false });
@@ -70,8 +73,8 @@ async function startWatcher(launcher = LAUNCHER): Promise<void> {
   });
   const lease = ['-n', 'kube-system', 'lease/quorate-fence-watcher', '-o', 'jsonpath={..annotations.*}'];
   await until(
-    'the watcher covers both workers',
-    async () => JSON.parse(await kubectl('get', ...lease)).nodes[1],
+    'the watcher covers them',
+    async () => JSON.parse(await kubectl('get', ...lease)).nodes.length === WITH_BMC.length,
     SLOWLY,
   );
 }
@@ -86,11 +89,11 @@ function nodePort(namespace: string, selector: object, port: number): object {
 }
 
 beforeAll(async () => {
-  devices = await startRackDevices(rack, WORKERS);
+  devices = await startRackDevices(rack, WITH_BMC);
   await writeFile(join(dirname(FILE), PASSWORD_FILE), BMC_PASSWORD, { mode: 0o600 });
   const ssh = { user: 'root', keyPath: hosts.keyPath };
   clusterFile(CLUSTER, {
-    machines: ({ name }: Machine) => ({ ssh, ...(WORKERS.includes(name) && { fencing: devices.settingsOf(name) }) }),
+    machines: ({ name }: Machine) => ({ ssh, ...(WITH_BMC.includes(name) && { fencing: devices.settingsOf(name) }) }),
   });
   await mustRun(['up', '--yes', '-f', FILE]);
   const fleet = openFleet(silentContext(), (await loadSpec(FILE)).spec);
@@ -196,6 +199,28 @@ describe("the worker with two StatefulSets' pods, CloudNativePG's primary and it
       'CloudNativePG writes again, s': since(replicatedMs),
     };
   }
+});
+
+it('fences a control plane that loses power, and frees its Leases', async () => {
+  await startWatcher();
+  const held = await kubectl(
+    '-n',
+    'kube-system',
+    'get',
+    'leases',
+    ...COMPONENT_LEASES,
+    '-o',
+    'jsonpath={..holderIdentity}',
+  );
+  const victim = /cp[23]/.exec(held)?.[0] ?? 'cp2';
+  lines.length = 0;
+  const cutMs = Date.now();
+  await rack.cutPower(victim);
+  await logs(new RegExp(`${victim} Fenced: `)).finally(() => rack.switchOn(victim));
+  print(`the leaders were ${held}\n${timeline.renderTimeline(cutMs, timeline.watcherMoments(lines, victim))}`);
+  await logs(new RegExp(`${victim} Unfenced: `));
+  expect(lines.join('\n')).toMatch(held.includes(victim) ? / FoundOff: .* leader Leases? freed/s : / FoundOff: /);
+  expect(devices.switched).toEqual([]);
 });
 
 async function cutOff(names: readonly string[], seconds: number): Promise<void> {
