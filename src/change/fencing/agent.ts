@@ -1,6 +1,6 @@
 // Runs a program of fence-agents. Its parameters go through standard input (fence-agents, doc/FenceAgentAPI.md).
 import { lookup } from 'node:dns/promises';
-import { writeFile } from 'node:fs/promises';
+import { stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { entryPath } from '../../cluster/named-files/files.ts';
 import type { Context } from '../../core/context.ts';
@@ -74,13 +74,28 @@ function sessionsOf(device: FenceDevice, parameters: ReadonlyMap<string, boolean
   return found;
 }
 
+const metadata = new Map<string, string>();
+
+/** Read once for each version of the program: starting an agent takes as long as asking its device. */
+async function readMetadata(ctx: Context, program: string): Promise<string> {
+  const key = `${program} ${(await stat(program)).mtimeMs}`;
+  const known = metadata.get(key);
+  if (known !== undefined) return known;
+  const { exitCode, stdout } = await runCommand(ctx, [program, '-o', 'metadata'], {
+    env: AGENT_ENV,
+    allowFailure: true,
+  });
+  if (exitCode === 0) metadata.set(key, stdout);
+  return stdout;
+}
+
 /** The agent's parameters, and whether each is a flag that defaults to false. Agents ignore unknown options. */
 async function readParameters(
   ctx: Context,
   program: string,
   device: FenceDevice,
 ): Promise<ReadonlyMap<string, boolean>> {
-  const { stdout } = await runCommand(ctx, [program, '-o', 'metadata'], { env: AGENT_ENV, allowFailure: true });
+  const stdout = await readMetadata(ctx, program);
   // Storage fencing agents lack the action reboot, and do not switch power.
   if (!['on', 'off', 'reboot', 'status'].every((action) => stdout.includes(`<action name="${action}"`)))
     throw deviceError(device, 'does not switch power', 'use an agent such as fence_ipmilan or fence_redfish');

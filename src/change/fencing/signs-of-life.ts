@@ -7,8 +7,9 @@ import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
+import { withOwnSignal } from '../../core/processes/own-signal.ts';
 import { firstLine } from '../../core/text.ts';
-import { scaled } from '../../core/time/time-factor.ts';
+import { scaled, timeoutSignal } from '../../core/time/time-factor.ts';
 import { sleep, throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -104,13 +105,25 @@ export async function briefSigns(
   const planes = probersOf(fleet, node);
   const [replies, ofLogin] = await Promise.all([
     Promise.all(planes.map((plane) => probeKubeletPort(ctx, plane, node.address, BRIEF_SECONDS))),
-    fleet.provider ? undefined : loginSign(ctx, fleet, node.name, ['true'], BRIEF_SECONDS * 1000),
+    fleet.provider ? undefined : briefLoginSign(ctx, fleet, node.name),
   ]);
   const plane = planes[replies.findIndex((reply) => reply === 'responds' || reply === 'accepts')];
   return {
     signs: [ofLogin, plane && portSign(node, plane)].filter((sign) => sign !== undefined),
     witnesses: replies.filter((reply) => reply === 'no-reply').length,
   };
+}
+
+/** A command's timeout starts only after the login, and a login to a dead host takes 10 s to fail. */
+function briefLoginSign(ctx: Context, fleet: Fleet, name: string): Promise<string | undefined> {
+  const signals = [ctx.signal, timeoutSignal(BRIEF_SECONDS * 1000)];
+  const sign = withOwnSignal(signals, (signal) => loginSign({ ...ctx, signal }, fleet, name, ['true']));
+  const givenUp = sleep(scaled(BRIEF_SECONDS * 1000), ctx).then(() => undefined);
+  // It can wait for the login of another task, which its signal does not end.
+  return Promise.race([
+    sign.catch((error: unknown) => (hasCode(error, 'ABORTED') ? givenUp : Promise.reject(error))),
+    givenUp,
+  ]);
 }
 
 function probersOf({ controlPlanes }: Fleet, node: ObservedNode): readonly Machine[] {

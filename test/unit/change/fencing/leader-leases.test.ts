@@ -102,3 +102,14 @@ it.each<[string, object | undefined, number, number]>([
   const found = await briefSigns(recordingContext(), fleet, { name: 'w1', address: '192.0.2.1' } as ObservedNode);
   expect([found.signs.length, found.witnesses]).toEqual([signs, witnesses]);
 });
+
+it('does not wait for a login that hangs', async () => {
+  const machine = () => ({ exec: () => new Promise(() => {}) });
+  const fleet = {
+    ...fleetOf(async () => ({ exitCode: 124, stdout: '', stderr: '' })),
+    machines: [{ name: 'w1' }],
+    machine,
+  };
+  const node = { name: 'w1', address: '192.0.2.1' } as ObservedNode;
+  expect(await briefSigns(recordingContext(), fleet as unknown as Fleet, node)).toEqual({ signs: [], witnesses: 3 });
+});
