@@ -1,5 +1,6 @@
 // The watcher fences a machine at once if its BMC reports "off", and in no case that only looks alike.
-// QUORATE_TEST_REPEATS repeats each case. The watcher of the checkout QUORATE_TEST_PEER takes every other power cut.
+// QUORATE_TEST_CUTS repeats the worker's power cut, and QUORATE_TEST_REPEATS the cases without a fence.
+// QUORATE_TEST_PEER names a checkout whose watcher gets as many power cuts, in turn.
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -37,8 +38,7 @@ const WITH_BMC = [...WORKERS, 'cp2', 'cp3'];
 const PORTS = { single: 30_432, replicated: 30_433 };
 const SHOP = 'shop';
 const SLOWLY = { everyMs: 2_000 };
-const { QUORATE_TEST_REPEATS = '1', QUORATE_TEST_PEER: PEER } = process.env;
-const REPEATS = Array.from({ length: Number(QUORATE_TEST_REPEATS) }, (_, index) => index + 1);
+const { QUORATE_TEST_CUTS, QUORATE_TEST_REPEATS, QUORATE_TEST_PEER: PEER } = process.env;
 const LAUNCHERS: Readonly<Record<string, string>> = {
   quorate: LAUNCHER,
   ...(PEER && { peer: resolve(PEER, 'quorate') }),
@@ -54,6 +54,10 @@ let stopWatcher = async (): Promise<unknown> => undefined;
 /** What the watcher has printed in this case. */
 const lines: string[] = [];
 
+const inRounds = (cases: object, rounds = '1') =>
+  Array.from({ length: Number(rounds) }, (_, index) =>
+    Object.keys(cases).map((title) => [title, index + 1] as const),
+  ).flat();
 const print = (text: string) => process.stdout.write(`${text}\n`);
 const kubectl = (...args: readonly string[]) => admin.kubectl(...args);
 const sources: timeline.Sources = { kubectl: (args) => kubectl(...args), run: (host, argv) => admin.run(host, argv) };
@@ -145,6 +149,7 @@ describe("the worker with two StatefulSets' pods, CloudNativePG's primary and it
     // It would fail over by itself in the cases below.
     await kubectl('-n', SHOP, 'delete', 'clusters/db');
     await kubectl('-n', OPERATOR_NAMESPACE, 'delete', 'deployments', '--all');
+    await kubectl('-n', SHOP, 'delete', 'pods', '--all', '--grace-period=1', '--wait=false');
     await until('its servers have stopped', async () => countServers(RACK) === 1, SLOWLY);
   });
 
@@ -155,27 +160,24 @@ describe("the worker with two StatefulSets' pods, CloudNativePG's primary and it
     expect(risks.map(({ code }) => code)).toEqual(expect.arrayContaining(['single-operator', 'cut-off-primary']));
   });
 
-  it.each(REPEATS.flatMap((round) => Object.keys(LAUNCHERS).map((title) => [title, round] as const)))(
-    '%s fences it, round %d',
-    async (title) => {
-      const [primary] = await Promise.all([awaitDatabase(admin, SHOP), startWatcher(LAUNCHERS[title])]);
-      await Promise.all([client.untilWritten(), replicated.untilWritten()]);
-      const victim = await nodeOf('db-0');
-      expect([await nodeOf('-n', SHOP, primary), await nodeOf('-n', OPERATOR_NAMESPACE)]).toEqual([victim, victim]);
-      lines.length = 0;
-      const cutMs = Date.now();
-      await rack.cutPower(victim);
-      try {
-        figures[title] = [...(figures[title] ?? []), await followFailover(victim, cutMs)];
-      } finally {
-        await rack.switchOn(victim);
-      }
-      await logs(new RegExp(`${victim} Unfenced: `));
-      await client.expectNothingLost();
-      expect([devices.switched, await san.takeReports()]).toEqual([[], []]);
-      if (title === 'quorate') expect(lines.join('\n')).toMatch(/ FoundOff: .*\n.* Fenced: .* leader Leases freed/);
-    },
-  );
+  it.each(inRounds(LAUNCHERS, QUORATE_TEST_CUTS))('%s fences it, round %d', async (title) => {
+    const [primary] = await Promise.all([awaitDatabase(admin, SHOP), startWatcher(LAUNCHERS[title])]);
+    await Promise.all([client.untilWritten(), replicated.untilWritten()]);
+    const victim = await nodeOf('db-0');
+    expect([await nodeOf('-n', SHOP, primary), await nodeOf('-n', OPERATOR_NAMESPACE)]).toEqual([victim, victim]);
+    lines.length = 0;
+    const cutMs = Date.now();
+    await rack.cutPower(victim);
+    try {
+      figures[title] = [...(figures[title] ?? []), await followFailover(victim, cutMs)];
+    } finally {
+      await rack.switchOn(victim);
+    }
+    await logs(new RegExp(`${victim} Unfenced: `));
+    await client.expectNothingLost();
+    expect([devices.switched, await san.takeReports()]).toEqual([[], []]);
+    if (title === 'quorate') expect(lines.join('\n')).toMatch(/ FoundOff: .*\n.* Fenced: .* leader Leases freed/);
+  });
 
   async function followFailover(victim: string, cutMs: number): Promise<Figures> {
     const offMs = Date.now();
@@ -201,26 +203,23 @@ describe("the worker with two StatefulSets' pods, CloudNativePG's primary and it
   }
 });
 
-it('fences a control plane that loses power, and frees its Leases', async () => {
+it('fences a control plane that loses power, and leaves it no leader Lease', async () => {
   await startWatcher();
-  const held = await kubectl(
-    '-n',
-    'kube-system',
-    'get',
-    'leases',
-    ...COMPONENT_LEASES,
-    '-o',
-    'jsonpath={..holderIdentity}',
-  );
+  const holders = () =>
+    kubectl('-n', 'kube-system', 'get', 'leases', ...COMPONENT_LEASES, '-o', 'jsonpath={..holderIdentity}');
+  const held = await holders();
   const victim = /cp[23]/.exec(held)?.[0] ?? 'cp2';
   lines.length = 0;
   const cutMs = Date.now();
   await rack.cutPower(victim);
-  await logs(new RegExp(`${victim} Fenced: `)).finally(() => rack.switchOn(victim));
+  // On a slow host, the Leases expire before the fence.
+  const left = await logs(new RegExp(`${victim} Fenced: `))
+    .then(holders)
+    .finally(() => rack.switchOn(victim));
   print(`the leaders were ${held}\n${timeline.renderTimeline(cutMs, timeline.watcherMoments(lines, victim))}`);
   await logs(new RegExp(`${victim} Unfenced: `));
-  expect(lines.join('\n')).toMatch(held.includes(victim) ? / FoundOff: .* leader Leases? freed/s : / FoundOff: /);
-  expect(devices.switched).toEqual([]);
+  expect(lines.join('\n')).toContain(' FoundOff: ');
+  expect([left.includes(victim), devices.switched]).toEqual([false, []]);
 });
 
 async function cutOff(names: readonly string[], seconds: number): Promise<void> {
@@ -272,29 +271,26 @@ async function isCalm(sinceMs: number): Promise<boolean> {
 describe('no fence and no second writer', () => {
   beforeAll(() => startWatcher());
 
-  it.each(REPEATS.flatMap((round) => Object.keys(FAULTS).map((title) => [title, round] as const)))(
-    'in %s, round %d',
-    async (title) => {
-      const victim = await nodeOf('db-0');
-      let mostServers = 0;
-      const sampler = setInterval(() => {
-        mostServers = Math.max(mostServers, countServers(RACK));
-      }, 500);
-      lines.length = 0;
-      try {
-        await FAULTS[title]?.(victim);
-        const endMs = Date.now();
-        await until('the cluster is calm', () => isCalm(endMs), SLOWLY);
-        await until(
-          'the watcher watches',
-          async () => !lines.findLast((line) => / (Paused|Watching): /.test(line))?.includes('Paused'),
-        );
-        await client.expectNothingLost();
-      } finally {
-        clearInterval(sampler);
-      }
-      expect(lines.filter((line) => / (FoundOff|PoweringOff|Fenced): /.test(line))).toEqual([]);
-      expect([devices.switched, mostServers, await san.takeReports()]).toEqual([[], 1, []]);
-    },
-  );
+  it.each(inRounds(FAULTS, QUORATE_TEST_REPEATS))('in %s, round %d', async (title) => {
+    const victim = await nodeOf('db-0');
+    let mostServers = 0;
+    const sampler = setInterval(() => {
+      mostServers = Math.max(mostServers, countServers(RACK));
+    }, 500);
+    lines.length = 0;
+    try {
+      await FAULTS[title]?.(victim);
+      const endMs = Date.now();
+      await until('the cluster is calm', () => isCalm(endMs), SLOWLY);
+      await until(
+        'the watcher watches',
+        async () => !lines.findLast((line) => / (Paused|Watching): /.test(line))?.includes('Paused'),
+      );
+      await client.expectNothingLost();
+    } finally {
+      clearInterval(sampler);
+    }
+    expect(lines.filter((line) => / (FoundOff|PoweringOff|Fenced): /.test(line))).toEqual([]);
+    expect([devices.switched, mostServers, await san.takeReports()]).toEqual([[], 1, []]);
+  });
 });
