@@ -197,6 +197,7 @@ const CLUSTERS = {
       services: { addresses: ['10.93.8.200-10.93.8.209'] },
       gateway: true,
       allowSchedulingOnControlPlanes: true,
+      applicationFailover: 'fast',
       // The worker's heartbeats follow its slow clock.
       controllerManager: { extraArgs: { 'node-monitor-grace-period': '10m' } },
     },
