@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { SNAPSHOT_PATH } from '../../src/change/recovery/rewind/member-data.ts';
 import type { QuorateEvent } from '../../src/core/events.ts';
-import { BACKUP_KEYS_PATH, TRANSFER_DIR } from '../../src/node/paths.ts';
+import { TRANSFER_DIR } from '../../src/node/paths.ts';
 import { PREVIOUS_MINOR, quorate, VERSION } from '../support/cli.ts';
 import type { Machine } from '../support/clusters.ts';
 import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
@@ -131,13 +131,11 @@ it('restores three members with at most one download of the snapshot, and no upl
   await run(['backup', 'save']);
   const sizeBytes = Number(await inside('cp1', 'stat -c %s /var/lib/etcd/member/snap/db'));
   await kubectl('delete secret s7');
-  // Only one member can decrypt the backup, so the others need its snapshot.
-  const members = HOSTS.slice(0, 3);
-  const archives = await Promise.all(
-    members.map((host) => inside(host, 'find /var/lib/quorate -name "*.age" -size +20M')),
-  );
-  const holder = members[archives.findIndex(Boolean)];
-  for (const host of members) if (host !== holder) await inside(host, `rm ${BACKUP_KEYS_PATH}`);
+  // Only one member keeps the backup, so the others need its snapshot.
+  const find = 'find /var/lib/quorate/backups -name "*.age" -size +20M';
+  const holders: string[] = [];
+  for (const host of HOSTS.slice(0, 3)) if ((await inside(host, `${find} || true`)) !== '') holders.push(host);
+  for (const host of holders.slice(1)) await inside(host, `for file in $(${find}); do rm "\${file%.tar.age}".*; done`);
   const { up, down, events } = await run(['restore', 'latest', '--confirm', CLUSTER]);
   const [uploads, downloads] = [up, down].map((bytes) => Math.round(bytes / sizeBytes));
   say(`the snapshot has ${(sizeBytes / MB).toFixed(1)} MB; downloads: ${downloads}, uploads: ${uploads}`);
