@@ -183,12 +183,14 @@ describe('a new host', () => {
   });
 
   it('passes over the binary of another architecture, and tries the next host after a damaged one', async () => {
-    await Promise.all([haveInstalled('cp1', sha256Of(Buffer.from('arm64'))), haveInstalled('w1')]);
+    await Promise.all([haveInstalled('cp1'), haveInstalled('w1', sha256Of(Buffer.from('arm64')))]);
+    await inside('w1', DAMAGE);
     expect(await joinW2()).toBe('');
-    await haveInstalled('cp1');
-    await inside('cp1', DAMAGE);
+    await haveInstalled('w1');
+    await inside('w1', DAMAGE);
     await inside('w2', `rm ${PATH}`);
-    await joinW2();
+    // A worker is asked before an etcd member.
+    expect(await joinW2()).toMatch(/on w1 is damaged/);
     expect(await copiesSent()).toBeCloseTo(0, 0);
   });
 

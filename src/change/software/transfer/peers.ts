@@ -1,4 +1,5 @@
 // What a run knows of the machines that can pass files to each other, and which of them sends.
+
 import { MACHINES_AT_ONCE, mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { messageOf } from '../../../core/errors.ts';
@@ -10,6 +11,7 @@ import { throwIfAborted } from '../../../core/time/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { TRANSFER_PORT } from '../../../spec/network/ports.ts';
+import { etcdMachines } from '../../../spec/types.ts';
 import type { Piece, PiecesOn } from './pieces.ts';
 import { isDamaged, listSpool, type Parcel, pass, type Spool } from './spool.ts';
 
@@ -71,13 +73,16 @@ export class Peers {
     return peer;
   }
 
-  /** From a machine that has installed the file: one of the same zone first, then the least busy. */
+  /** From a machine that has installed the file: without etcd if possible, then in the same zone, then idle. */
   async passInstalled(ctx: Context, to: Peer, parcel: Parcel, what: string, piecesOn: PiecesOn): Promise<boolean> {
     const zoneOf = ({ machine }: Peer) => findByName(this.#fleet.machines, machine.name)?.zone;
-    const distance = (peer: Peer): number => Number(zoneOf(peer) !== zoneOf(to));
+    const members = etcdMachines(this.#fleet.spec);
+    // etcd's writes must not wait for the disk.
+    const cost = (peer: Peer): number =>
+      (findByName(members, peer.machine.name) ? 2 : 0) + Number(zoneOf(peer) !== zoneOf(to));
     const senders = this.all
       .filter((from) => mayReach(from, to, 'installed') && piecesOn(from.spool) !== undefined)
-      .sort((a, b) => distance(a) - distance(b) || a.sending - b.sending);
+      .sort((a, b) => cost(a) - cost(b) || a.sending - b.sending);
     for (const from of senders.slice(0, MOST_TRIED_COPIES))
       if (await this.pass(ctx, from, to, parcel, what, piecesOn(from.spool))) return true;
     return false;
