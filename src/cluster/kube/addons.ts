@@ -67,15 +67,18 @@ export function digestsOf(objects: readonly KubernetesObject[]): Record<string, 
 export async function listAddons(kube: KubeClient): Promise<readonly KubernetesObject[]> {
   const list = async (kinds: readonly Kind[]) =>
     (await Promise.all(kinds.map((kind) => listKind(kube, kind, MANAGED_SELECTOR)))).flat();
-  const [definitions, others] = await Promise.all([
+  const listCustom = async () => {
     // The schemas of Gateway API have a megabyte.
-    listKind(kube, KINDS.definition, MANAGED_SELECTOR, METADATA_ONLY),
+    const definitions = await listKind(kube, KINDS.definition, MANAGED_SELECTOR, METADATA_ONLY);
+    const isDefined = ([apiVersion]: Kind) =>
+      definitions.some(({ metadata }) => metadata?.name?.endsWith(`.${apiVersion.split('/')[0]}`));
+    return [...definitions, ...(await list(CUSTOM_KINDS.filter(isDefined)))];
+  };
+  const [custom, others] = await Promise.all([
+    listCustom(),
     list([...OTHER_KINDS.values()].filter((kind) => kind !== KINDS.definition)),
   ]);
-  const isDefined = ([apiVersion]: Kind) =>
-    definitions.some(({ metadata }) => metadata?.name?.endsWith(`.${apiVersion.split('/')[0]}`));
-  const items = [...others, ...definitions, ...(await list(CUSTOM_KINDS.filter(isDefined)))];
-  return items.filter(isOriginal);
+  return [...others, ...custom].filter(isOriginal);
 }
 
 function isOriginal({ metadata }: KubernetesObject): boolean {

@@ -14,14 +14,15 @@ import {
   type ApiResponse,
   type ApiTarget,
   createTransport,
+  FEW_CONNECTIONS,
   isIdempotent,
   type Transport,
 } from './transport.ts';
 
 /** The API server's own limit for a request. Admission webhooks may take half of it. */
 const SERVER_TIMEOUT_MS = 60_000;
-/** Over SSH each connection is a session, and sshd allows ten at once. */
-const FEW_CONNECTIONS = 4;
+/** They share a slow link or a busy server, and each has its timeout. */
+const MULTIPLEXED_REQUESTS = 16;
 /** As often as client-go (k8s.io/client-go rest/request.go, maxRetries). */
 const RETRIES = 10;
 /** Cap on Retry-After. Longer waits are up to the caller. */
@@ -73,7 +74,8 @@ export async function createKubeClient(ctx: Context, target: ApiTarget, route?: 
   const reached = isOverSsh ? { ...target, ...routedTarget(route) } : target;
   const isShared = isSharing(ctx);
   const transport = await createTransport(reached, isShared ? 'kept' : 'reused');
-  const requests = new Semaphore(isOverSsh || isShared ? FEW_CONNECTIONS : Number.POSITIVE_INFINITY);
+  const connections = isOverSsh || isShared ? FEW_CONNECTIONS : Number.POSITIVE_INFINITY;
+  const requests = new Semaphore(transport.isMultiplexed ? MULTIPLEXED_REQUESTS : connections);
   let isBroken = false;
   let failure: unknown;
   const use: Connection['use'] = async (what, work, signal = ctx.signal) => {

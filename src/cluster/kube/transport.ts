@@ -6,6 +6,13 @@ import { isIP, type Socket } from 'node:net';
 import tls from 'node:tls';
 import { gunzipSync } from 'node:zlib';
 import { bareHost } from '../../core/network/host-port.ts';
+import {
+  ConnectionReset,
+  CUT_SHORT,
+  connectionError,
+  Http2Connection,
+  type RawResponse,
+} from '../../core/network/http2-connection.ts';
 import { clientContext, trustedCas, trusting } from '../../core/network/tls.ts';
 import { withOwnSignal } from '../../core/processes/own-signal.ts';
 import { probeSignals } from '../../core/time/probe-limit.ts';
@@ -63,6 +70,8 @@ export interface Transport {
   upgrade(path: string): Promise<readonly [string, https.RequestOptions]>;
   /** When the server's certificate expires. Undefined before the first response, and without TLS. */
   notAfter(): string | undefined;
+  /** Requests in parallel need no connection of their own. */
+  readonly isMultiplexed?: boolean;
 }
 
 /**
@@ -77,27 +86,25 @@ const HEADERS = { accept: 'application/json', 'accept-encoding': 'gzip', 'user-a
 /** A load balancer closes the connections of a server that it takes for down. The next one goes to another server. */
 const ATTEMPTS = 3;
 
-/** The connection was closed before a response. */
-class ConnectionReset extends Error {
-  /** During the TLS handshake, so no server has seen the request. */
-  readonly isUnsent: boolean;
-
-  constructor(message: string, isUnsent: boolean) {
-    super(message);
-    this.isUnsent = isUnsent;
-  }
-}
+/** Over SSH each connection is a session, and sshd allows ten at once. */
+export const FEW_CONNECTIONS = 4;
 
 export function isIdempotent(request: ApiRequest): boolean {
   return request.isIdempotent ?? (request.method ?? 'GET') === 'GET';
 }
 
-/** `new`: one connection and one attempt each. `kept`: for one look at the cluster. None keeps the process alive. */
+/**
+ * `new`: one connection and one attempt each. `kept`: for one look at the cluster, over HTTP/2 where possible. None
+ * keeps the process alive.
+ */
 export async function createTransport(
   target: ApiTarget,
   connections: keyof typeof IDLE_MS = 'reused',
 ): Promise<Transport> {
-  const agent = await agentFor(target, connections !== 'new');
+  const url = new URL(target.server);
+  const security = url.protocol === 'https:' ? tlsOptions(target) : undefined;
+  const maxSockets = connections === 'kept' ? FEW_CONNECTIONS : undefined;
+  const agent = await agentFor(target, { keepAlive: connections !== 'new', maxSockets, ...security });
   agent.on('free', (socket: Socket) => socket.setTimeout(scaled(IDLE_MS[connections])));
   const closeIdle = (): void => {
     for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
@@ -106,15 +113,24 @@ export async function createTransport(
   const onSocket = (socket: Socket): void => {
     if (socket instanceof tls.TLSSocket) validTo ??= socket.getPeerCertificate()?.valid_to;
   };
+  const isMultiplexed = connections === 'kept' && security !== undefined && !target.proxy && !target.plugin;
+  const place = { ...security, host: bareHost(url), port: Number(url.port || 443) };
+  const shared = isMultiplexed ? new Http2Connection(place, scaled(IDLE_MS.kept), onSocket) : undefined;
   return {
+    isMultiplexed,
     send: async (path, request = {}) => {
       const options = { ...(await optionsFor(target, path, request)), agent };
       const limit = scaledTimeout(request.timeoutMs ?? TIMEOUT_MS);
       const signals = [...(request.signal ? [request.signal] : []), limit.signal, ...probeSignals()];
+      const payload = request.body === undefined ? undefined : JSON.stringify(request.body);
       const attempt = (number: number): Promise<ApiResponse> => {
-        // After a reset nobody knows whether a write arrived, so it never risks a stale connection.
-        if (number > 1 || !isIdempotent(request)) closeIdle();
-        const response = withOwnSignal(signals, (signal) => exchange(options, request.body, signal, onSocket));
+        const response = withOwnSignal(signals, async (signal) => {
+          // After a reset nobody knows whether a write arrived, so it never risks a stale connection.
+          const mayShare = shared !== undefined && (isIdempotent(request) || request.query?.dryRun !== undefined);
+          const answer = mayShare ? await shared.send(http2Headers(options), payload, signal) : undefined;
+          if (answer === undefined && (number > 1 || !isIdempotent(request))) closeIdle();
+          return decoded(answer ?? (await exchange(options, payload, signal, onSocket)));
+        });
         return response.catch((error: unknown) => {
           const isSafe = error instanceof ConnectionReset && (error.isUnsent || isIdempotent(request));
           return isSafe && connections !== 'new' && number < ATTEMPTS ? attempt(number + 1) : Promise.reject(error);
@@ -135,10 +151,9 @@ export async function createTransport(
   };
 }
 
-async function agentFor(target: ApiTarget, keepAlive: boolean): Promise<http.Agent> {
+async function agentFor(target: ApiTarget, options: https.AgentOptions): Promise<http.Agent> {
   const { proxy } = target;
   const isTls = target.server.startsWith('https:');
-  const options = { keepAlive, ...(isTls && tlsOptions(target)) };
   if (!proxy) return isTls ? new https.Agent(options) : new http.Agent(options);
   const { HttpProxyAgent, HttpsProxyAgent, SocksProxyAgent } = await import('./proxy-agents.ts');
   // With kubectl, a SOCKS proxy resolves the server's name.
@@ -190,14 +205,25 @@ async function optionsFor(target: ApiTarget, path: string, request: ApiRequest):
   return options;
 }
 
+function http2Headers({ method = 'GET', path, auth, headers }: https.RequestOptions): http.OutgoingHttpHeaders {
+  const { host, ...others } = headers as http.OutgoingHttpHeaders;
+  const basic = auth && { authorization: `Basic ${Buffer.from(auth).toString('base64')}` };
+  return { ':method': method, ':authority': host, ':path': path ?? '/', ...basic, ...others };
+}
+
+function decoded({ status, headers, body }: RawResponse): ApiResponse {
+  const isPacked = headers['content-encoding'] === 'gzip' && body.length > 0;
+  return { status, headers, text: (isPacked ? gunzipSync(body) : body).toString() };
+}
+
+/** Over HTTP/1.1. */
 async function exchange(
   options: https.RequestOptions,
-  body: unknown,
+  payload: string | undefined,
   signal: AbortSignal,
   onSocket: (socket: Socket) => void,
-): Promise<ApiResponse> {
+): Promise<RawResponse> {
   signal.throwIfAborted();
-  const payload = body === undefined ? undefined : JSON.stringify(body);
   const request = (options.protocol === 'https:' ? https : http).request(options);
   // Node.js gives the body of a DELETE no length.
   if (payload !== undefined) request.setHeader('content-length', Buffer.byteLength(payload));
@@ -221,24 +247,16 @@ async function exchange(
       request.on('response', (response) => {
         onSocket(response.socket);
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
-        response.on('error', () => reject(new Error('the connection closed before the response was complete')));
+        response.on('error', () => reject(new Error(CUT_SHORT)));
         response.on('end', () => resolve(response));
       });
       request.end(payload);
     });
-    const bytes = Buffer.concat(chunks);
-    const isPacked = headers['content-encoding'] === 'gzip' && bytes.length > 0;
-    return { status, headers, text: (isPacked ? gunzipSync(bytes) : bytes).toString() };
+    return { status, headers, body: Buffer.concat(chunks) };
   } catch (error) {
     request.destroy();
     throw error;
   } finally {
     signal.removeEventListener('abort', abort);
   }
-}
-
-function connectionError(error: NodeJS.ErrnoException, isUnsent: boolean): Error {
-  if (error.code === 'ECONNRESET' || error.code === 'EPIPE') return new ConnectionReset(error.message, isUnsent);
-  // A name with several addresses has an error for each, and no message.
-  return error instanceof AggregateError ? error.errors[0] : error;
 }

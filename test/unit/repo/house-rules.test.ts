@@ -42,6 +42,7 @@ describe('house rules', () => {
       'src/change/recovery/rewind/runtime-pods.ts': "a pod's preStop hook",
       'src/cluster/kube/exec.ts': 'a WebSocket on a connection of the client',
       'src/cluster/kube/transport.ts': 'the client',
+      'src/core/network/http2-connection.ts': "the client's HTTP/2",
       'src/drills/probes/http2.ts': 'measures outages, so it must not retry',
       'src/drills/watched/probes.ts': "the user's applications",
       'src/machines/cri.ts': 'gRPC to the container runtime',

@@ -73,6 +73,7 @@ describe('timeouts follow the time factor', () => {
         'src/cli/commands/machine/logs.ts': 'a pause',
         'src/cli/session.ts': 'the user typed --timeout',
         'src/cluster/kube/api-route.ts': 'a pause',
+        'src/core/network/http2-connection.ts': 'its caller scales the time',
         'src/core/processes/child.ts': 'its callers scale the deadline',
         'src/machines/session.ts': 'scaled in another line',
         'src/core/time/time-factor.ts': 'scaled in another line',
