@@ -1,6 +1,6 @@
 #!/bin/sh
 # Prints what a machine's components have recorded about themselves, for diagnosis/gather/machine-report.ts.
-# Times are in seconds since the epoch. It writes no file.
+# Times are in seconds since the epoch. It writes no file. `status` waits for it, so it uses builtins where it can.
 # Arguments: the memory limit of a local machine or `max`, then the namespaces of the cluster's own pods.
 . lib/containerd-root.sh
 export LC_ALL=C
@@ -9,10 +9,19 @@ shift
 now=$(date +%s)
 since=$((now - 60 * HISTORY_MINUTES))
 briefly() { timeout $((4 * TIME_FACTOR)) "$@" 2>/dev/null; }
-record() { (IFS=$(printf '\t') && printf '%s\n' "$*"); }
+record() { printf %s "$1" && shift && for field; do printf '\t%s' "$field"; done && echo; }
 # gauge RESOURCE COMPONENT USED LIMIT [PID]
 gauge() { case $3$4 in *[!0-9]*) ;; *) [ -z "$3" ] || [ -z "$4" ] || record gauge "$@" ;; esac; }
-value() { cat "$1" 2>/dev/null; }
+# value FILE [KEY...]: sets $value to the file's first word, or to the word after a key at the start of a line.
+value() {
+  file=$1 value=
+  shift
+  { while read -r key rest; do
+    [ $# -gt 0 ] || { value=$key && return; }
+    case " $* " in *" $key "*) value=${rest%% *} && return ;; esac
+  done < "$file"; } 2>/dev/null
+  return 1
+}
 
 record boot $((now - $(ps -o etimes= -p 1)))
 
@@ -38,47 +47,70 @@ briefly journalctl --quiet --output=short-unix --since="@$since" --lines=2000 --
   briefly journalctl --quiet --output=cat --since="@$since" --lines=5000 --unit=etcd.service
 } | grep -F 'became leader at term' | sed -nE 's/.*"ts":"([^"]+)".*/election\t\1/p'
 
-# cgroup_of PID CONTROLLER
-cgroup_of() {
-  if [ -f /sys/fs/cgroup/cgroup.controllers ]; then sed -n 's|^0::|/sys/fs/cgroup|p' "/proc/$1/cgroup"
-  else sed -n "s|^[0-9]*:$2:|/sys/fs/cgroup/$2|p" "/proc/$1/cgroup"; fi 2>/dev/null
-}
+# cgroups_of PID: sets $of_memory and $of_tasks.
+cgroups_of() {
+  of_memory='' of_tasks=''
+  while IFS=: read -r _ controller path; do
+    case $controller in
+      memory) of_memory=/sys/fs/cgroup/memory$path ;;
+      pids) of_tasks=/sys/fs/cgroup/pids$path ;;
+      '') [ ! -f /sys/fs/cgroup/cgroup.controllers ] || { of_memory=/sys/fs/cgroup$path && of_tasks=$of_memory; } ;;
+    esac
+  done < "/proc/$1/cgroup"
+} 2>/dev/null
+# open_files COMPONENT PID
+open_files() {
+  while read -r a b _ soft _; do
+    [ "$a $b" = 'Max open' ] || continue
+    set -- "$1" "$2" "/proc/$2"/fd/*
+    [ "$3" = "/proc/$2/fd/*" ] || gauge files "$1" $(($# - 2)) "$soft" "$2"
+    break
+  done < "/proc/$2/limits"
+} 2>/dev/null
 # tasks COMPONENT CGROUP
-tasks() { gauge tasks "$1" "$(value "$2/pids.current")" "$(value "$2/pids.max")"; }
+tasks() { value "$2/pids.current" && used=$value && value "$2/pids.max" && gauge tasks "$1" "$used" "$value"; }
+# The kernel cuts names after 15 characters. Workloads may use the same names, but not the machine's network.
+processes=$(pgrep -lx 'etcd|kube-(apiserver|controller|scheduler|proxy)|kubelet|containerd|haproxy' --ns 1 --nslist net 2>/dev/null)
 for component in etcd kube-apiserver kube-controller-manager kube-scheduler kubelet containerd haproxy kube-proxy; do
-  # The kernel cuts names after 15 characters. Workloads may use the same names, but not the machine's network.
-  for pid in $(pgrep -x "$(printf %.15s $component)" --ns 1 --nslist net); do
-    gauge files $component "$(briefly find "/proc/$pid/fd" -mindepth 1 | wc -l)" \
-      "$(awk '/^Max open files/ { print $4 }' "/proc/$pid/limits" 2>/dev/null)" "$pid"
-    group=$(cgroup_of "$pid" memory)
+  for word in $processes; do
+    case $word in [0-9]*) pid=$word && continue ;; "${component%-manager}") ;; *) continue ;; esac
+    open_files $component "$pid"
+    cgroups_of "$pid"
+    value "$of_memory/memory.max" || value "$of_memory/memory.limit_in_bytes"
+    [ "$value" = max ] && limit=0 || limit=$value
     # The page cache is left out, because the kernel can drop it.
-    limit=$(value "$group/memory.max" || value "$group/memory.limit_in_bytes")
-    gauge memory $component "$(sed -nE 's/^(anon|total_rss) //p' "$group/memory.stat" 2>/dev/null)" \
-      "$([ "$limit" = max ] && echo 0 || echo "$limit")"
-    group=$(cgroup_of "$pid" pids)
-    tasks $component "$group"
+    value "$of_memory/memory.stat" anon total_rss && gauge memory $component "$value" "$limit"
+    tasks $component "$of_tasks"
     # The kubelet sets podPidsLimit on the pod, which is the parent of the container.
-    case $group in */kubepods*/*) tasks $component "${group%/*}" ;; esac
+    case $of_tasks in */kubepods*/*) tasks $component "${of_tasks%/*}" ;; esac
   done
 done
 # With systemd's driver, the name ends in .slice.
 for group in /sys/fs/cgroup/kubepods* /sys/fs/cgroup/pids/kubepods*; do tasks pods "$group"; done
 
 # Without a limit of its own, a component can take what the machine has left.
-memory=$(awk '/^MemTotal/ { all = $2 } /^MemAvailable/ { printf "%.0f %.0f", (all - $2) * 1024, all * 1024 }' /proc/meminfo)
+value /proc/meminfo MemTotal: && total=$((value * 1024))
 # A machine that is a container sees all memory of its host, and may be allowed less.
 # With cgroup v2, it cannot read a limit above its own cgroup, which is where a local machine has it.
-[ "$allowed" != max ] ||
-  allowed=$(value /sys/fs/cgroup/memory.max || sed -n 's/^hierarchical_memory_limit //p' /sys/fs/cgroup/memory/memory.stat 2>/dev/null)
-if [ "${allowed:-max}" != max ] && [ "$allowed" -lt "${memory#* }" ]; then
-  gauge memory machine "$(cat /sys/fs/cgroup/memory.stat /sys/fs/cgroup/memory/memory.stat 2>/dev/null | sed -nE 's/^(anon|total_rss) //p')" "$allowed"
-else gauge memory machine "${memory% *}" "${memory#* }"; fi
+if [ "$allowed" = max ]; then
+  value /sys/fs/cgroup/memory.max || value /sys/fs/cgroup/memory/memory.stat hierarchical_memory_limit
+  allowed=$value
+fi
+if [ "${allowed:-max}" != max ] && [ "$allowed" -lt "$total" ]; then
+  value /sys/fs/cgroup/memory.stat anon || value /sys/fs/cgroup/memory/memory.stat total_rss
+  gauge memory machine "$value" "$allowed"
+else value /proc/meminfo MemAvailable: && gauge memory machine $((total - value * 1024)) "$total"; fi
 
+# A sysctl has to be read in one piece, and the shell reads byte by byte.
+settings=$(cd /proc/sys && grep -s . fs/file-* fs/inotify/max_user_* kernel/pid_max net/ipv4/neigh/default/gc_thresh3 \
+  net/netfilter/nf_conntrack_count net/netfilter/nf_conntrack_max | tr / .)
+# setting SYSCTL: sets $value to its first number.
+setting() { case $settings in *"$1:"*) value=${settings#*"$1:"} && value=${value%%[!0-9]*} ;; *) value= ;; esac; }
 # kernel_gauge SYSCTL USED
-kernel_gauge() { gauge "$1" kernel "$2" "$(value "/proc/sys/$(echo "$1" | tr . /)")"; }
-kernel_gauge net.netfilter.nf_conntrack_max "$(value /proc/sys/net/netfilter/nf_conntrack_count)"
-kernel_gauge fs.file-max "$(cut -f 1 /proc/sys/fs/file-nr)"
-kernel_gauge kernel.pid_max "$(sed -E 's|.*/([0-9]+) .*|\1|' /proc/loadavg)"
+kernel_gauge() { setting "$1" && gauge "$1" kernel "$2" "$value"; }
+setting net.netfilter.nf_conntrack_count && kernel_gauge net.netfilter.nf_conntrack_max "$value"
+setting fs.file-nr && kernel_gauge fs.file-max "$value"
+read -r _ _ _ threads _ < /proc/loadavg && kernel_gauge kernel.pid_max "${threads#*/}"
 kernel_gauge net.ipv4.neigh.default.gc_thresh3 "$(ip -4 neigh show | grep -vc PERMANENT)"
 # These limits are per user, and the cluster's components run as root. Forked processes share an instance's descriptor.
 instances=$(briefly find /proc/[0-9]*/fd -maxdepth 1 -uid 0 -lname anon_inode:inotify | sed 's|/fd/|/fdinfo/|')
@@ -90,7 +122,8 @@ balancer() {
   [ -S "$2" ] || return 0
   info=$(echo 'show info' | briefly socat -t 2 stdio "UNIX-CONNECT:$2,nonblock")
   [ -n "$info" ] || { record unread "the statistics of $1"; return; }
-  gauge connections "$1" "$(echo "$info" | sed -n 's/^CurrConns: //p')" "$(echo "$info" | sed -n 's/^Maxconn: //p')"
+  used=${info#*CurrConns:?} limit=${info#*Maxconn:?}
+  gauge connections "$1" "${used%%[!0-9]*}" "${limit%%[!0-9]*}"
   echo 'show sess' | briefly socat -t 2 stdio "UNIX-CONNECT:$2,nonblock" |
     sed -nE 's/.* src=([0-9a-f.:]+):[0-9]+ .*/\1/p' | sort | uniq -c | sort -rn | head -n 3 |
     while read -r number address; do record client "$1" "$address" "$number"; done

@@ -2,11 +2,12 @@
 # Prints the settings that diagnosis/peers/ compares between machines: `@NAME`, a tool's output, `@exit CODE`.
 # It writes no file, because any disk may be full. Configuration files can hold secrets: never log the output.
 
+export LC_ALL=C
+
 # section NAME SCRIPT. A dead mount or a stuck systemd must not cost the other sections.
 section() {
   echo "@$1"
-  # A process that hangs on a disk survives KILL. Behind cat, it does not keep this script's output open.
-  LC_ALL=C timeout -s KILL $((8 * TIME_FACTOR)) bash -o pipefail -c "{ $2; } | cat" 2>/dev/null </dev/null
+  timeout -s KILL $((8 * TIME_FACTOR)) bash -o pipefail -c "$2" 2>/dev/null </dev/null
   printf '\n@exit %s\n' "$?"
 }
 
@@ -19,43 +20,6 @@ file_section() {
     done'
 }
 
-section links 'ip -details -json link show'
-section routes 'ip -4 route show table all && { [ ! -e /proc/net/if_inet6 ] || ip -6 route show table all; }'
-section rules 'ip -4 rule show'
-section neighbours 'ip -4 neigh show nud permanent'
-section qdiscs 'tc qdisc show'
-# kube-proxy has chains for each Service and endpoint.
-section nftables 'command -v nft >/dev/null || exit 0
-  nft --stateless --terse --handle list ruleset | sed -E "/^\tchain [^ ]+\//,/^\t}/d"'
-# nft lists what iptables-nft cannot.
-# shellcheck disable=SC2016 # the inner shell expands it
-section iptables 'for program in iptables ip6tables; do
-    for save in $program-nft-save $program-legacy-save; do
-      command -v $save >/dev/null || continue
-      echo "program ${save%-save}"
-      $save | sed -E "/KUBE-(SVC|SEP|EXT|FW|SVL)-/d" || [ $save = $program-nft-save ] || exit
-    done
-  done'
-section mounts 'cat /proc/1/mountinfo'
-# df fails if one mount is unreadable, and still lists the others.
-section space 'df -l --output=pcent,ipcent,target || [ $? = 1 ]'
-section swap 'cat /proc/swaps'
-section sysctls 'sysctl --all --ignore || [ $? = 1 ]'
-section modules '[ ! -e /proc/modules ] || cut -d " " -f 1 /proc/modules'
-section cmdline 'cat /proc/cmdline'
-# systemctl list-unit-files would load every unit file.
-file_section unit-files 'find /etc/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked\n"
-  find /run/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked-runtime\n"'
-section units 'systemctl list-units --no-legend --plain --state=running,failed'
-section processes 'ps -e -o stat=,pid=,comm= | sed -n "/^[Tt]/p"'
-# shellcheck disable=SC2016 # the inner shell expands it
-section limits 'for name in containerd crio kubelet; do
-    pid=$(pgrep -ox $name) && sed -nE "s/^Max (open files|processes) +([^ ]+).*/$name\t\1\t\2/p" /proc/$pid/limits
-  done; true'
-section process-units 'ps -e -o pid=,unit:200= | tr -s " "'
-section ports 'ss --no-header --listening --tcp --numeric --processes'
-file_section resolvers 'grep -Ha . /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/nsswitch.conf /etc/hosts'
-
 CONFIGURATION='/etc/cni/net.d /etc/containerd /etc/crio /etc/modprobe.d /etc/environment /etc/default/kubelet
   /etc/sysconfig/kubelet /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env /etc/systemd/system.conf
   /etc/systemd/system.conf.d /etc/systemd/system/*.d /run/systemd/system/*.d /etc/systemd/system.control
@@ -66,16 +30,53 @@ DIRECTORIES='/ /tmp /run /dev/null /dev/shm /etc/resolv.conf /etc/hosts /etc/cni
   /etc/kubernetes/pki/etcd /etc/kubernetes/pki/etcd/*.key /var/lib/etcd /var/lib/etcd/member /var/lib/etcd/member/snap
   /var/lib/etcd/member/snap/db /var/lib/etcd/member/wal'
 export CONFIGURATION DIRECTORIES
+
+# A process that hangs on a disk survives KILL. Behind sed, it does not keep this script's output open.
 # shellcheck disable=SC2016 # the inner shell expands these
 {
+  section links 'ip -details -json link show'
+  section routes 'ip -4 route show table all && { [ ! -e /proc/net/if_inet6 ] || ip -6 route show table all; }'
+  section rules 'ip -4 rule show'
+  section neighbours 'ip -4 neigh show nud permanent'
+  section qdiscs 'tc qdisc show'
+  # kube-proxy has chains for each Service and endpoint.
+  section nftables 'command -v nft >/dev/null || exit 0
+    nft --stateless --terse --handle list ruleset | sed -E "/^\tchain [^ ]+\//,/^\t}/d"'
+  # nft lists what iptables-nft cannot.
+  section iptables 'for program in iptables ip6tables; do
+      for save in $program-nft-save $program-legacy-save; do
+        command -v $save >/dev/null || continue
+        echo "program ${save%-save}"
+        $save | sed -E "/KUBE-(SVC|SEP|EXT|FW|SVL)-/d" || [ $save = $program-nft-save ] || exit
+      done
+    done'
+  section mounts 'cat /proc/1/mountinfo'
+  # df fails if one mount is unreadable, and still lists the others.
+  section space 'df -l --output=pcent,ipcent,target || [ $? = 1 ]'
+  section swap 'cat /proc/swaps'
+  section sysctls 'sysctl --all --ignore || [ $? = 1 ]'
+  section modules '[ ! -e /proc/modules ] || cut -d " " -f 1 /proc/modules'
+  section cmdline 'cat /proc/cmdline'
+  # systemctl list-unit-files would load every unit file.
+  file_section unit-files 'find /etc/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked\n"
+    find /run/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked-runtime\n"'
+  section units 'systemctl list-units --no-legend --plain --state=running,failed'
+  section processes 'ps -e -o stat=,pid=,comm= | sed -n "/^[Tt]/p"'
+  section limits 'for name in containerd crio kubelet; do
+      pid=$(pgrep -ox $name) && sed -nE "s/^Max (open files|processes) +([^ ]+).*/$name\t\1\t\2/p" /proc/$pid/limits
+    done; true'
+  section process-units 'ps -e -o pid=,unit:200= | tr -s " "'
+  section ports 'ss --no-header --listening --tcp --numeric --processes'
+  file_section resolvers 'grep -Ha . /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/nsswitch.conf /etc/hosts'
   # A pattern matches nothing in a directory that cannot be listed.
   file_section files 'ls /etc/systemd/system /run/systemd/system >/dev/null
     find -L $CONFIGURATION -type f -size -65k ! -name "*kubeconfig*" ! -name "*.key" ! -name "*.pem" \
-      ! -name "*.cert" -printf "%p\t\n" -exec grep -IHZ . {} \; | tr "\0" "\t"'
+      ! -name "*.cert" -printf "%p\t\n" -exec grep -IHZ . {} + | tr "\0" "\t"'
   file_section directories 'find -L $DIRECTORIES -maxdepth 0 -printf "%p\t%y\t%m\t%u\n"'
   section recent-files 'find -L $CONFIGURATION -type f -ctime -7; true'
   # type skips a program that it cannot read, so find checks the places where that program could be.
   file_section programs 'names="runc containerd containerd-shim-runc-v2 iptables nft mount"
     find -L $(for name in $names; do printf "%s/$name " ${PATH//:/ }; done) -maxdepth 0 -false
     find -L /opt/cni/bin $(type -P $names) -maxdepth 1 -type f -printf "%p\t%m\t%s\t" -exec readlink -f {} \;'
-}
+  echo @end
+} | sed -n '/^@end$/q; p'

@@ -20,7 +20,7 @@ describe.runIf(canChroot())('with cgroup v2', () => {
   beforeEach(() => {
     host = new ChrootMachine();
     host.fake('journalctl', '');
-    host.fake('pgrep', '[ "$2" = kube-apiserver ] && echo 1');
+    host.fake('pgrep', 'echo kube-apiserver | grep -qxE "$2" && echo 1 kube-apiserver');
     host.put('/meminfo', `MemTotal: ${8192 * 1024} kB\nMemFree: 1 kB\nMemAvailable: ${6144 * 1024} kB\n`);
     host.boot = 'mount --bind /cgroup /proc/1/cgroup; mount --bind /meminfo /proc/meminfo';
   });

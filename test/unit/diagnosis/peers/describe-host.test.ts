@@ -12,7 +12,7 @@ const UNREADABLE = '/proc/self/mem';
 
 /** Runs the sections that read files, without a timeout, and with the test's directory in place of the host's. */
 function describeFiles(): ReadonlyMap<string, readonly string[]> {
-  const script = DESCRIBE_HOST_SCRIPT.replace(/^section /gm, ': ')
+  const script = DESCRIBE_HOST_SCRIPT.replace(/^ {2}section (?!"|recent-files)/gm, ': ')
     .replace(/timeout -s KILL \$\(\(.*?\)\)/, '')
     .replace(/(?<=[ '])\/(etc|run|var|opt)\//g, `${root}/`);
   return parseSections(execFileSync('sh', ['-c', script], { encoding: 'utf8', env: { PATH: '/usr/bin:/bin' } }));
