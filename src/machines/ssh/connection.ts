@@ -2,6 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { Semaphore } from '../../core/semaphore.ts';
+import { isSharing, type Shared } from '../../core/sharing.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import { firstLogin, logIn } from './login.ts';
 import type { Login, SshTarget } from './target.ts';
@@ -19,6 +20,7 @@ export class Connection {
   #answeredMs = 0;
   #pending: Promise<void> | undefined;
   #login: Login | undefined;
+  #refusal: { readonly look: Shared; readonly error: unknown } | undefined;
 
   /** `processes` limits the ssh processes of all connections. */
   constructor(target: SshTarget, processes: Semaphore) {
@@ -59,7 +61,15 @@ export class Connection {
 
   /** Keeps the user, because a machine that boots refuses everybody but root for a while (pam_nologin(8)). */
   async #logIn(ctx: Context): Promise<void> {
-    this.#login = await (this.#login === undefined ? firstLogin(ctx, this.#target) : logIn(ctx, this.#login));
+    const look = isSharing(ctx) ? ctx.shared?.() : undefined;
+    // Several readings of a look may try each machine, and fail2ban blocks a client whose logins keep failing.
+    if (look !== undefined && this.#refusal?.look === look) throw this.#refusal.error;
+    try {
+      this.#login = await (this.#login === undefined ? firstLogin(ctx, this.#target) : logIn(ctx, this.#login));
+    } catch (error) {
+      if (look !== undefined && hasCode(error, 'SSH_AUTH_FAILED')) this.#refusal = { look, error };
+      throw error;
+    }
     this.markAnswered();
   }
 }
