@@ -21,7 +21,7 @@ const KEPT = 24;
 /** QUORATE_CACHE_DIR may name a directory in which the user has a folder `code`. */
 const OWN_FILE = /^\d+-\d+-[\d.]+-v\d.*-\d+-[a-z]+(\.\d+)?$/;
 /** These get the functions that they run compiled in advance. Other commands share one file. */
-const DAILY = ['kubectl', 'status', 'health', 'plan', 'up'];
+const DAILY = ['kubectl', 'status', 'health', 'diagnose', 'plan', 'up'];
 
 const program = join(__dirname, 'program.js');
 // V8 compares only its own version and flags, and the length of the source.

@@ -11,8 +11,8 @@ import { unfinishedRun } from '../cluster/health/etcd/rewinds.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { refuseForeignCluster } from '../cluster/machines/foreign.ts';
-import { probeLinks } from '../cluster/machines/links.ts';
-import { inspect } from '../cluster/observe/inspect-cluster.ts';
+import { prefetchPings, probeLinks } from '../cluster/machines/links.ts';
+import { beginInspection, type Look } from '../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../cluster/observe/progress.ts';
 import type { Observation } from '../cluster/observed.ts';
 import { liveRun, type ObservedRun } from '../cluster/view/run.ts';
@@ -79,43 +79,50 @@ async function inspectInStages(
   fleet: Fleet,
   stages: Stages,
   { progress }: DiagnoseOptions,
-): Promise<Observation> {
+): Promise<Look> {
   const pending = new Set(fleet.machines.map(({ name }) => name));
   stages.begin('machines are inspected');
-  const observed = await inspect(ctx, fleet, {
+  return beginInspection(ctx, fleet, {
     progress,
     onMachine: ({ name }) => {
       pending.delete(name);
       if (pending.size > 0) stages.update(`no response yet from ${abbreviateNames([...pending])}`);
       else stages.begin('etcd and the API are queried');
     },
-    onObserved: () => stages.begin('the network and add-ons are probed'),
   });
-  if (clusterView(fleet.spec, observed).life === 'new') return observed;
-  const troubled = findProblems(HEALTH_CONDITIONS, fleet.spec, observed).flatMap(({ machines }) => machines);
-  return probeLinks(ctx, fleet, observed, troubled);
+}
+
+/** The links are measured beside the other probes. Their results then say which machines count as witnesses. */
+async function withLinks(ctx: Context, fleet: Fleet, { observed, inspected }: Look): Promise<Observation> {
+  prefetchPings(ctx, fleet, observed);
+  const whole = await inspected;
+  const troubled = findProblems(HEALTH_CONDITIONS, fleet.spec, whole).flatMap(({ machines }) => machines);
+  return probeLinks(ctx, fleet, whole, troubled);
 }
 
 async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options: DiagnoseOptions): Promise<Diagnosis> {
   const { spec } = fleet;
-  const seen = await inspectInStages(ctx, fleet, stages, options);
+  const look = await inspectInStages(ctx, fleet, stages, options);
   // A run knows that it is unfinished, and asks what stalls it.
-  const observed = options.isOfRun ? withoutRewindMarks(seen) : seen;
-  refuseForeignCluster(spec, observed);
-  if (clusterView(spec, observed).life === 'new')
+  const relevant = (seen: Observation): Observation => (options.isOfRun ? withoutRewindMarks(seen) : seen);
+  const first = relevant(look.observed);
+  refuseForeignCluster(spec, first);
+  if (clusterView(spec, first).life === 'new')
     return {
       cluster: spec.name,
-      ...(observed.run && { run: observed.run }),
-      situations: liveRun(observed)
-        ? []
-        : [publish(unfinishedRun(spec, observed)[0] ?? (await lostCluster(ctx, fleet)))],
+      ...(first.run && { run: first.run }),
+      situations: liveRun(first) ? [] : [publish(unfinishedRun(spec, first)[0] ?? (await lostCluster(ctx, fleet)))],
       checks: [],
       problems: [],
       unexplained: [],
     };
-  stages.begin('paths, logs and host settings are examined');
-  const evidence = await gatherAll(ctx, fleet, observed);
-  const { reports } = evidence;
+  stages.begin('the network and add-ons are probed');
+  const inspected = withLinks(ctx, fleet, look).then((whole) => {
+    stages.begin('paths, logs and host settings are examined');
+    return relevant(whole);
+  });
+  const evidence = await gatherAll(ctx, fleet, { observed: first, inspected });
+  const { observed, reports } = evidence;
   const { conditions, situations, checks, unexplained, suspects, notes, run } = judge(spec, {
     ...evidence,
     isOfRun: options.isOfRun,

@@ -8,7 +8,7 @@ import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
 import { awaitStartup, startupNotes } from '../../cluster/health/startup/await.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
-import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import { beginInspection, endedLook, inspect, type Look } from '../../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import type { ObservedRun } from '../../cluster/view/run.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
@@ -90,8 +90,8 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
   const { waitMs, successes = 1, progress } = options;
   if (waitMs === undefined)
     return sharing(ctx, async (own) => {
-      const checked = await checkOnce(own, fleet, progress);
-      return reportOf(own, fleet, checked, isHealthy(checked) ? await startupNotes(own, fleet, checked.observed) : []);
+      const look = await beginCheck(own, fleet, progress);
+      return reportOf(own, fleet, look, startupNotes(own, fleet, look.observed));
     });
   const startMs = Date.now();
   const leftMs = (): number => Math.max(0, startMs + waitMs - Date.now());
@@ -107,7 +107,7 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
   const first = await awaitConditions();
   const hasWaited = isHealthy(first) && (await awaitStartup(ctx, fleet, first.observed, unscaled(leftMs())));
   const last = hasWaited ? await awaitConditions() : first;
-  const report = await reportOf(ctx, fleet, last);
+  const report = await reportOf(ctx, fleet, endedLook(last.observed));
   return isHealthy(last) && !report.healthy ? awaitWorkloads(ctx, fleet, report, leftMs()) : report;
 }
 
@@ -117,7 +117,7 @@ async function awaitWorkloads(ctx: Context, fleet: Fleet, first: HealthReport, l
   const wait = { condition: WORKLOADS.title, deadlineMs: unscaled(leftMs), intervalMs: pauseFor(fleet, 3_000) };
   try {
     await waitFor(ctx, wait, async () => {
-      report = await sharing(ctx, async (shared) => reportOf(shared, fleet, await checkOnce(shared, fleet)));
+      report = await sharing(ctx, async (shared) => reportOf(shared, fleet, await beginCheck(shared, fleet)));
       return report.healthy || describeConditions(report.conditions.filter((one) => !isHealthy({ conditions: [one] })));
     });
   } catch (error) {
@@ -126,33 +126,34 @@ async function awaitWorkloads(ctx: Context, fleet: Fleet, first: HealthReport, l
   return report;
 }
 
-type Checked = Pick<Health, 'conditions' | 'observed'>;
-
-const isHealthy = ({ conditions }: Pick<Checked, 'conditions'>): boolean =>
+const isHealthy = ({ conditions }: Pick<Health, 'conditions'>): boolean =>
   EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
 
+/** `ifHealthy`: notes that only a healthy cluster waits for. */
 async function reportOf(
   ctx: Context,
   fleet: Fleet,
-  checked: Checked,
-  more: readonly Finding[] = [],
+  look: Look,
+  ifHealthy: Promise<readonly Finding[]> = Promise.resolve([]),
 ): Promise<HealthReport> {
   const { spec } = fleet;
-  const { observed } = checked;
+  ifHealthy.catch(() => {});
   const [evidence, retries] = await Promise.all([
-    isPresent(observed.kube) ? gatherQuickly(ctx, fleet, observed) : { observed },
-    podRetryNotes(ctx, fleet, observed),
+    isPresent(look.observed.kube) ? gatherQuickly(ctx, fleet, look) : look.inspected.then((observed) => ({ observed })),
+    podRetryNotes(ctx, fleet, look.observed),
   ]);
-  const { conditions, findings, run } = judge(spec, { ...evidence, found: [...retries, ...more] });
+  const isSound = isHealthy({ conditions: evaluate(HEALTH_CONDITIONS, spec, evidence.observed) });
+  const found = [...retries, ...(isSound ? await ifHealthy : [])];
+  const { conditions, findings, run } = judge(spec, { ...evidence, found });
   // The repair of a broken cluster needs what only diagnose reads and explains, such as the writes that it loses.
-  const notes = isHealthy(checked) ? findings.map(noteOf) : notesIn(findings);
+  const notes = isSound ? findings.map(noteOf) : notesIn(findings);
   return { cluster: spec.name, healthy: isHealthy({ conditions }), conditions, notes, ...(run && { run }) };
 }
 
-async function checkOnce(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<Checked> {
-  const observed = await inspect(ctx, fleet, { progress });
-  refuseForeignCluster(fleet.spec, observed);
-  return { observed, conditions: evaluate(HEALTH_CONDITIONS, fleet.spec, observed) };
+async function beginCheck(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<Look> {
+  const look = await beginInspection(ctx, fleet, { progress });
+  refuseForeignCluster(fleet.spec, look.observed);
+  return look;
 }
 
 /** For --wait without a duration. Nodes become Ready within a minute or two on a busy host. */

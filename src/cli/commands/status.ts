@@ -5,9 +5,9 @@ import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
 import { firstLook } from '../../cluster/observe/first-look.ts';
 import { type Glimpse, glance } from '../../cluster/observe/glance.ts';
-import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import { beginInspection, type Look } from '../../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
-import type { Observation } from '../../cluster/observed.ts';
+import { readAhead } from '../../cluster/observe/read-ahead.ts';
 import { type StatusReport, statusReport } from '../../cluster/status/status.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
@@ -46,7 +46,7 @@ export const command: CommandDefinition = {
 const ASSESSED_MACHINES = 100;
 const ASSESSMENT_LIMITS = { objects: 5_000, extraMs: 1_000 };
 
-/** The glance has the CPU to itself for this long. */
+/** Where the machines share the CPU of this host, the glance has it for this long. */
 const HEAD_START_MS = 500;
 
 /** Each gets its part as soon as it is known, and none is called after a later one. */
@@ -71,31 +71,31 @@ export function status(ctx: Context, spec: ClusterSpec, options: StatusOptions =
 
 async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOptions): Promise<ClusterStatus> {
   const fleet = openFleet(ctx, spec, options);
-  const observing = inspectAloud(ctx, fleet, options);
-  const assessing =
-    spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, observing, ASSESSMENT_LIMITS);
-  const observed = await observing;
-  refuseForeignCluster(spec, observed);
-  const key = await uncopiedKey(spec, observed);
-  const judged = judgedStatus(spec, await gatherQuickly(ctx, fleet, observed));
-  return { ...judged, assessment: await assessing, ...(key && { backupKey: key }) };
+  const looking = inspectAloud(ctx, fleet, options);
+  const inspecting = looking.then(({ inspected }) => inspected);
+  const [assessment, evidence] = await Promise.all([
+    spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, inspecting, ASSESSMENT_LIMITS),
+    looking.then((look) => gatherQuickly(ctx, fleet, look)),
+    inspecting,
+  ]);
+  const key = await uncopiedKey(spec, evidence.observed);
+  return { ...judgedStatus(spec, evidence), assessment, ...(key && { backupKey: key }) };
 }
 
-async function inspectAloud(ctx: Context, fleet: Fleet, { early, progress }: StatusOptions): Promise<Observation> {
-  if (early === undefined) return inspect(ctx, fleet, { progress });
+/** Throws ABORTED, FOREIGN_MACHINE. */
+async function inspectAloud(ctx: Context, fleet: Fleet, { early, progress }: StatusOptions): Promise<Look> {
   const { spec } = fleet;
+  const ahead = readAhead(ctx, fleet);
   const stop = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
-  const glancing = glance(own, fleet, (glimpse) => stop.signal.aborted || early.glimpse(glimpse));
-  await Promise.race([glancing, sleep(HEAD_START_MS, ctx)]);
-  const onMachine = firstLook(own, fleet, (first) => early.lateMachines(statusReport(spec, first)));
-  const onObserved = (observed: Observation): void => {
-    stop.abort();
-    refuseForeignCluster(spec, observed);
-    if (!isPresent(observed.etcd) || ctx.signal.aborted) return;
-    early.observed(statusReport(spec, observed));
-  };
-  return inspect(ctx, fleet, { onMachine, onObserved, progress });
+  const glancing = early && glance(own, fleet, ahead, (glimpse) => stop.signal.aborted || early.glimpse(glimpse));
+  if (glancing && fleet.provider) await Promise.race([glancing, sleep(HEAD_START_MS, ctx)]);
+  const onMachine = early && firstLook(own, fleet, (first) => early.lateMachines(statusReport(spec, first)));
+  const look = await beginInspection(ctx, fleet, { ahead, onMachine, progress });
+  stop.abort();
+  refuseForeignCluster(spec, look.observed);
+  if (isPresent(look.observed.etcd) && !ctx.signal.aborted) early?.observed(statusReport(spec, look.observed));
+  return look;
 }
 
 export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {

@@ -1,5 +1,6 @@
 import { Argument, Option } from 'commander';
 import { openFleet } from '../../change/open/open-fleet.ts';
+import { endedLook } from '../../cluster/observe/inspect-cluster.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
@@ -56,7 +57,10 @@ export async function run(
     machines: names.length === 0 ? undefined : [...new Set(names)],
     lines: options.lines,
     diagnose: async (observed) => {
-      const { findings: _findings, ...views } = judge(spec, await gatherQuickly(session.ctx, fleet, observed));
+      const { findings: _findings, ...views } = judge(
+        spec,
+        await gatherQuickly(session.ctx, fleet, endedLook(observed)),
+      );
       return views;
     },
     version: {

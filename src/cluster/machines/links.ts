@@ -1,5 +1,6 @@
 // Finds links that lose packets or flap. Other machines measure them, because a login over such a link is unreliable.
 import type { Context } from '../../core/context.ts';
+import { sharedValue } from '../../core/sharing.ts';
 import { scaled } from '../../core/time/time-factor.ts';
 import { sleep } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -30,23 +31,43 @@ const MOST_TARGETS = 32;
 const RETURN_MS = 12_000;
 const RETRY_MS = 500;
 
+interface PingPlan {
+  readonly witnesses: readonly string[];
+  readonly targets: readonly MachineSpec[];
+}
+
 /** `troubled`: machines with a problem. They are pinged first, and are the last choice as witnesses. */
+function planPings({ spec }: Fleet, observed: Observation, troubled: readonly string[]): PingPlan {
+  const isTroubled = ({ name }: MachineSpec) => Number(troubled.includes(name));
+  const isOn = ({ name }: MachineSpec) => ['running', 'unreachable'].includes(observed.machines[name]?.state ?? '');
+  const all = spec.machines.filter(isOn);
+  const targets = all.toSorted((a, b) => isTroubled(b) - isTroubled(a)).slice(0, MOST_TARGETS);
+  const witnesses = all
+    .toSorted((a, b) => isTroubled(a) - isTroubled(b))
+    .flatMap(({ name }) => (observed.machines[name]?.facts ? name : []))
+    .slice(0, WITNESSES);
+  return { targets, witnesses: all.length < 2 ? [] : witnesses };
+}
+
+async function pingAll(ctx: Context, fleet: Fleet, { witnesses, targets }: PingPlan): Promise<readonly PingResult[]> {
+  return (await Promise.all(witnesses.map((from) => pingFrom(ctx, fleet, from, targets)))).flat();
+}
+
+/** Starts the pings of a healthy cluster. While sharing, probeLinks uses those that it would send too. */
+export function prefetchPings(ctx: Context, fleet: Fleet, observed: Observation): void {
+  void Promise.allSettled([pingAll(ctx, fleet, planPings(fleet, observed, []))]);
+}
+
+/** `troubled`: machines with a problem. */
 export async function probeLinks(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
   troubled: readonly string[],
 ): Promise<Observation> {
-  const isTroubled = ({ name }: MachineSpec) => Number(troubled.includes(name));
-  const isOn = ({ name }: MachineSpec) => ['running', 'unreachable'].includes(observed.machines[name]?.state ?? '');
-  const all = fleet.spec.machines.filter(isOn);
-  const targets = all.toSorted((a, b) => isTroubled(b) - isTroubled(a)).slice(0, MOST_TARGETS);
-  const witnesses = all
-    .toSorted((a, b) => isTroubled(a) - isTroubled(b))
-    .flatMap(({ name }) => (observed.machines[name]?.facts ? name : []))
-    .slice(0, WITNESSES);
-  if (all.length < 2 || witnesses.length === 0) return observed;
-  const pings = (await Promise.all(witnesses.map((from) => pingFrom(ctx, fleet, from, targets)))).flat();
+  const { witnesses, targets } = planPings(fleet, observed, troubled);
+  if (witnesses.length === 0) return observed;
+  const pings = await pingAll(ctx, fleet, { witnesses, targets });
   if (pings.length === 0 && troubled.length > 0)
     ctx.emit('warning', {
       text: `packet loss was not measured: ping is missing or gets no reply on ${witnesses.join(', ')}`,
@@ -68,8 +89,9 @@ async function pingFrom(
   targets: readonly MachineSpec[],
 ): Promise<readonly PingResult[]> {
   const others = targets.filter(({ name }) => name !== from);
-  const argv = ['sh', '-c', LOSS_SCRIPT, 'probe-loss', ...others.map(({ address }) => address)];
-  return parsePings(await outputOf(ctx, fleet, from, argv), from, others);
+  const addresses = others.map(({ address }) => address).sort();
+  const ping = (own: Context) => outputOf(own, fleet, from, ['sh', '-c', LOSS_SCRIPT, 'probe-loss', ...addresses]);
+  return parsePings(await sharedValue(ctx, `pings ${from} ${addresses}`, ping), from, others);
 }
 
 /** Leaves out machines that never reply: they may be off, or drop ICMP. */

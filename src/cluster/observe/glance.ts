@@ -1,10 +1,9 @@
 // What etcd and the API say, before any machine has been inspected. It is no verdict: that needs the probes.
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { etcdMachines } from '../../spec/types.ts';
-import { readEtcd } from '../etcd/etcdctl.ts';
 import { connectKube } from '../kube/connect.ts';
 import { clusterView } from '../view/view.ts';
+import type { ReadAhead } from './read-ahead.ts';
 import { readNodes } from './read-kube.ts';
 
 export type Glimpse =
@@ -13,11 +12,15 @@ export type Glimpse =
   | { readonly of: 'nodes'; readonly nodes: number; readonly notReady: readonly string[] };
 
 /** Calls `show` with each answer. What fails is left to the inspection, so this never throws. */
-export async function glance(ctx: Context, fleet: Fleet, show: (glimpse: Glimpse) => void): Promise<void> {
+export async function glance(
+  ctx: Context,
+  fleet: Fleet,
+  ahead: ReadAhead,
+  show: (glimpse: Glimpse) => void,
+): Promise<void> {
   const { spec } = fleet;
   const ofEtcd = async (): Promise<void> => {
-    const machines = etcdMachines(spec).map(({ name }) => fleet.machine(name));
-    const { members, leader } = clusterView(spec, { etcd: await readEtcd(ctx, machines) });
+    const { members, leader } = clusterView(spec, { etcd: await ahead.etcd() });
     const voters = members.filter(({ isLearner }) => !isLearner);
     const silent = voters.flatMap(({ name, isUp }) => (isUp ? [] : name));
     show({ of: 'etcd', voters: voters.length, silent, leader: leader?.name });

@@ -38,6 +38,7 @@ import { type AddressOwners, probeAddressOwners } from './address-owners.ts';
 import { probeAdmission } from './admission.ts';
 import { type ObserveOptions, observe } from './observe.ts';
 import type { InspectionProgress } from './progress.ts';
+import { readAhead } from './read-ahead.ts';
 import { observedAddons } from './read-kube.ts';
 
 /** A field is absent if its check could not run. */
@@ -73,41 +74,52 @@ export interface ClusterInspection {
   readonly errors?: Readonly<Partial<Record<InspectionPart, string>>>;
 }
 
-export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skipPins'> {
-  /** Called when the machines, etcd and the API have been read, and the probes start. */
-  readonly onObserved?: (observed: Observation) => void;
+export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skipPins' | 'ahead'> {
   readonly progress?: InspectionProgress;
 }
+
+/** An inspection whose probes are in progress. Whatever needs none of their results can start beside them. */
+export interface Look {
+  /** The machines, etcd and the API. */
+  readonly observed: Observation;
+  /** The same with the probes' results. Rejects only with ABORTED. */
+  readonly inspected: Promise<Observation>;
+}
+
+/** For an observation that gets no further probes. */
+export const endedLook = (observed: Observation): Look => ({ observed, inspected: Promise.resolve(observed) });
 
 /**
  * Observes and inspects everything, for status commands. Without a quorum, `etcd` lists the members that still respond,
  * and has no leader. Throws only ABORTED.
  */
 export function inspect(ctx: Context, fleet: Fleet, options: InspectOptions = {}): Promise<Observation> {
-  return sharing(ctx, async (own) => {
-    const listeners = [options.onMachine, options.progress?.listener(own, fleet)];
-    const onMachine = (machine: ObservedMachine) => {
-      for (const listener of listeners) listener?.(machine);
-    };
-    const observed = await inspectAll(own, fleet, { ...options, onMachine });
-    options.progress?.note(own, { observed, isInspected: true });
-    return observed;
-  });
+  return sharing(ctx, async (own) => (await beginInspection(own, fleet, options)).inspected);
 }
 
-async function inspectAll(
+/** Like `inspect`, but returns when the probes start. Call it while sharing. */
+export async function beginInspection(
   ctx: Context,
   fleet: Fleet,
-  { onObserved, progress, ...options }: InspectOptions,
-): Promise<Observation> {
-  const stable = await observeStable(ctx, fleet, {
-    nextBoot: true,
-    skipPins: true,
-    acceptsLostQuorum: true,
-    ...options,
-  });
-  progress?.note(ctx, { observed: stable, isInspected: false });
-  onObserved?.(stable);
+  { progress, ahead = readAhead(ctx, fleet), ...options }: InspectOptions = {},
+): Promise<Look> {
+  const listeners = [options.onMachine, progress?.listener(ctx, fleet)];
+  const onMachine = (machine: ObservedMachine) => {
+    for (const listener of listeners) listener?.(machine);
+  };
+  const settings = { nextBoot: true, skipPins: true, acceptsLostQuorum: true, ...options, ahead, onMachine };
+  const observed = await observeStable(ctx, fleet, settings);
+  progress?.note(ctx, { observed, isInspected: false });
+  const inspected = withProbes(ctx, fleet, observed);
+  // A caller may end without the probes.
+  inspected.then(
+    (whole) => progress?.note(ctx, { observed: whole, isInspected: true }),
+    () => {},
+  );
+  return { observed, inspected };
+}
+
+async function withProbes(ctx: Context, fleet: Fleet, stable: Observation): Promise<Observation> {
   const [inspected, machines] = await Promise.all([
     inspectCluster(ctx, fleet, stable),
     withHardwareReports(ctx, fleet, stable.machines),
@@ -135,7 +147,7 @@ async function observeStable(ctx: Context, fleet: Fleet, options: ObserveOptions
   const units = Object.values(observed.machines).flatMap(({ facts }) => Object.values(facts?.units ?? {}));
   if (!units.some(({ active, crashes }) => active && crashes !== undefined)) return observed;
   await sleep(Math.max(0, factsReadMs + scaled(STABLE_MS) - Date.now()), ctx);
-  return observe(ctx, fleet, { ...options, onMachine: undefined });
+  return observe(ctx, fleet, { ...options, onMachine: undefined, ahead: undefined });
 }
 
 const PARTS: readonly InspectionPart[] = [

@@ -22,7 +22,7 @@ import { ADOPTED_PATH, API_SERVER_MANIFEST, FORMED_PATH, WRITTEN_DIR } from '../
 import { meshOf } from '../../spec/network/mesh.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, type RegistriesSpec } from '../../spec/types.ts';
-import { observeChartFiles, observeCharts } from '../addons/charts/observe.ts';
+import { observeChartFiles } from '../addons/charts/observe.ts';
 import { observeBgpPassword } from '../addons/metallb/password.ts';
 import { clusterBackend } from '../backend.ts';
 import { observeNamedCas } from '../certificates/files.ts';
@@ -33,7 +33,6 @@ import { confirmLostQuorum, readSurvivor } from '../etcd/survivors.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { probeFailoverPaths } from '../failover/probe.ts';
 import { whyOnlyHolder } from '../failover/vip-reach.ts';
-import { overFewConnections } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { probeApiServer } from '../kube/probe.ts';
 import { type EndpointProbe, probeEndpoint } from '../kube/probe-endpoint.ts';
@@ -50,7 +49,8 @@ import type { ObservedApiServer } from '../observed-kube.ts';
 import { clusterView } from '../view/view.ts';
 import { configuredPaths, readOpenDirectories } from '../volumes/open-directories.ts';
 import { withMachineNames } from './lease-holders.ts';
-import { observedAddons, readKube } from './read-kube.ts';
+import { type ReadAhead, readApi } from './read-ahead.ts';
+import { observedAddons } from './read-kube.ts';
 import { observeRun } from './run.ts';
 import { observeStored } from './stored.ts';
 
@@ -81,6 +81,8 @@ export interface ObserveOptions {
   readonly skipPins?: boolean;
   /** The machines of an observation that has just been made, so that they are not inspected again. */
   readonly machines?: Observation['machines'];
+  /** Readings that have started for this observation. Each is its first attempt. */
+  readonly ahead?: ReadAhead;
   /** Called with each machine as soon as it has been inspected. */
   readonly onMachine?: (machine: ObservedMachine) => void;
 }
@@ -146,21 +148,21 @@ async function observeParts(
   ctx: Context,
   fleet: Fleet,
   machines: Observation['machines'],
-  { parts = ['etcd', 'kube'], isForming, acceptsLostQuorum }: ObserveOptions,
+  { parts = ['etcd', 'kube'], isForming, acceptsLostQuorum, ahead }: ObserveOptions,
 ): Promise<ApiPart & Pick<Observation, 'etcd'>> {
   const { spec } = fleet;
   const { hasFormed, unseen } = clusterView(spec, { machines });
   const isEmpty = !hasFormed && unseen.length === 0;
-  const readApi = async (): Promise<ApiPart> =>
+  const askApi = async (): Promise<ApiPart> =>
     isInstalled(fleet, machines)
-      ? observeApi(ctx, fleet, machines)
+      ? observeApi(ctx, fleet, machines, ahead)
       : { apiServers: notAsked(fleet, machines), kube: NO_API_SERVER };
   const [etcd, { kube, ...api }] = await Promise.all([
     parts.includes('etcd') && !(isForming && isEmpty)
-      ? observeEtcd(ctx, fleet, machines, acceptsLostQuorum)
+      ? observeEtcd(ctx, fleet, machines, { acceptsLostQuorum, ahead })
       : NOT_ASKED,
     parts.includes('kube')
-      ? readApi()
+      ? askApi()
       : { apiServers: parts.length === 0 ? [] : notAsked(fleet, machines), kube: NOT_ASKED },
   ]);
   const placed = isPresent(etcd)
@@ -173,11 +175,16 @@ async function observeParts(
   return { ...api, ...(isAbsent(kube) ? {} : { kube }), ...(hasNoEtcd && isUnread(placed) ? {} : { etcd: placed }) };
 }
 
-async function observeApi(ctx: Context, fleet: Fleet, machines: Record<string, ObservedMachine>): Promise<ApiPart> {
+async function observeApi(
+  ctx: Context,
+  fleet: Fleet,
+  machines: Record<string, ObservedMachine>,
+  ahead?: ReadAhead,
+): Promise<ApiPart> {
   const probes = Promise.all([observeApiServers(ctx, fleet, machines), observeEndpoint(ctx, fleet, machines)]);
   const [apiServers, endpoint] = await prefetchIfLate(probes, () => connectKube(ctx, fleet));
   const kube = apiServers.some(({ ready }) => ready)
-    ? await observeKube(ctx, fleet, machines)
+    ? await observeKube(ctx, fleet, machines, ahead)
     : { kube: NO_API_SERVER };
   return { apiServers, ...(endpoint ? { endpoint } : {}), ...kube };
 }
@@ -291,7 +298,7 @@ async function observeEtcd(
   ctx: Context,
   fleet: Fleet,
   machines: Record<string, ObservedMachine>,
-  acceptsLostQuorum = false,
+  { acceptsLostQuorum, ahead }: ObserveOptions,
 ): Promise<ObservedEtcd | Unread> {
   const holders = etcdMachines(withLeavingMachines(fleet.spec, fleet.leaving)).flatMap(({ name }) => {
     const facts = machines[name]?.facts;
@@ -302,8 +309,10 @@ async function observeEtcd(
   const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
   const off = fleet.machines.filter(({ name }) => machines[name]?.state === 'stopped').map(({ address }) => address);
   const askEachMember = () => Promise.all(carriers.map((machine) => readSurvivor(ctx, machine)));
+  const isAsExpected = carriers.map(({ name }) => name).join() === ahead?.carriers.map(({ name }) => name).join();
   for (let attempt = 1; ; attempt++) {
-    const etcd = await prefetchIfLate(readEtcd(ctx, carriers, off), askEachMember)
+    const reading = ahead && isAsExpected && attempt === 1 ? ahead.etcd() : readEtcd(ctx, carriers, off);
+    const etcd = await prefetchIfLate(reading, askEachMember)
       .then((first) => detectSplitBrain(ctx, first, holders))
       .catch(unread);
     // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.
@@ -348,16 +357,12 @@ async function observeKube(
   ctx: Context,
   fleet: Fleet,
   machines: Observation['machines'],
+  ahead?: ReadAhead,
 ): Promise<Pick<Observation, 'kube' | 'charts' | 'bgpPassword'>> {
   for (let attempt = 1; ; attempt++) {
     try {
-      const client = await connectKube(ctx, fleet);
-      const [kube, charts, password] = await Promise.all([
-        readKube(overFewConnections(client), fleet.spec),
-        fleet.spec.addons && observeCharts(ctx, client, fleet.spec),
-        observeBgpPassword(ctx, fleet.spec, client),
-      ]);
-      return { kube: withMachineNames(fleet.spec, kube, machines), ...(charts && { charts }), ...password };
+      const { kube, ...more } = await (ahead?.api() ?? readApi(ctx, fleet));
+      return { kube: withMachineNames(fleet.spec, kube, machines), ...more };
     } catch (error) {
       const kube = unread(error);
       if (attempt >= KUBE_ATTEMPTS) return { kube };

@@ -4,7 +4,7 @@ import { stat } from 'node:fs/promises';
 import { uncopiedKey } from '../../backup/uncopied-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
-import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import { beginInspection } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -26,9 +26,10 @@ export interface Inspection {
 /** Throws ABORTED, FOREIGN_MACHINE. */
 export function inspectFully(ctx: Context, fleet: Fleet): Promise<Inspection> {
   return sharing(ctx, async (own) => {
-    const observed = await inspect(own, fleet);
-    refuseForeignCluster(fleet.spec, observed);
-    const evidence = await gatherQuickly(own, fleet, observed);
+    const look = await beginInspection(own, fleet);
+    refuseForeignCluster(fleet.spec, look.observed);
+    const evidence = await gatherQuickly(own, fleet, look);
+    const { observed } = evidence;
     return { fleet, observed, evidence, backupKey: await uncopiedKey(fleet.spec, observed), atMs: Date.now() };
   });
 }

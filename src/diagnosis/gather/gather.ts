@@ -1,8 +1,9 @@
-// Gathers evidence. What has been judged so far decides what is read next.
+// Gathers evidence. Each reading starts when its inputs exist, and what has been judged decides what is read next.
 
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
 import { machinesOf, severityOf } from '../../cluster/findings/finding.ts';
 import { displacedNetworkNotes, podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
+import type { Look } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -20,10 +21,11 @@ import { readReports } from './reports.ts';
 import { examineSuspects, prefetchProfiles } from './suspects.ts';
 
 /** For `status`, `health` and the support bundle. Throws only ABORTED. */
-export async function gatherQuickly(ctx: Context, fleet: Fleet, observed: Observation): Promise<Evidence> {
-  const [probes, reports] = await Promise.all([
-    probe(ctx, fleet, observed, []),
-    readReports(ctx, fleet, observed, false),
+export async function gatherQuickly(ctx: Context, fleet: Fleet, look: Look): Promise<Evidence> {
+  const [observed, probes, reports] = await Promise.all([
+    look.inspected,
+    probe(ctx, fleet, look),
+    readReports(ctx, fleet, look, false),
   ]);
   const evidence = { observed, probes, reports };
   // A run that has left no trace needs no advice, and is not worth a request.
@@ -37,16 +39,21 @@ export interface FullEvidence extends Evidence {
 }
 
 /** For `diagnose` and stalled waits: also paths, logs and host settings. Throws only ABORTED. */
-export async function gatherAll(ctx: Context, fleet: Fleet, observed: Observation): Promise<FullEvidence> {
+export async function gatherAll(ctx: Context, fleet: Fleet, look: Look): Promise<FullEvidence> {
   const { spec } = fleet;
-  const first = judge(spec, { observed });
-  prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, first.situations, first.unexplained));
-  const [probes, reports, reboots, ...ofNodes] = await Promise.all([
-    probe(ctx, fleet, observed, pathSuspects(spec, first.situations, first.unexplained)),
-    readReports(ctx, fleet, observed, true),
-    readReboots(ctx, fleet, observed),
-    displacedNetworkNotes(ctx, fleet, observed),
-    podRetryNotes(ctx, fleet, observed),
+  prefetchProfiles(ctx, fleet, look.observed, machinesToCompare(spec, look.observed, [], []));
+  const suspectsIn = (whole: Observation): readonly string[] => {
+    const first = judge(spec, { observed: whole });
+    prefetchProfiles(ctx, fleet, whole, machinesToCompare(spec, whole, first.situations, first.unexplained));
+    return pathSuspects(spec, first.situations, first.unexplained);
+  };
+  const [observed, probes, reports, reboots, ...ofNodes] = await Promise.all([
+    look.inspected,
+    probe(ctx, fleet, look, suspectsIn),
+    readReports(ctx, fleet, look, true),
+    readReboots(ctx, fleet, look.observed),
+    displacedNetworkNotes(ctx, fleet, look.observed),
+    podRetryNotes(ctx, fleet, look.observed),
   ]);
   const logs = await readLogs(ctx, fleet, observed, judge(spec, { observed, probes }).situations);
   const { situations, unexplained } = judge(spec, { observed, probes, logs });

@@ -3,6 +3,7 @@
 import type { Situation } from '../../cluster/findings/finding.ts';
 import { probePathFaults } from '../../cluster/network/path-faults.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
+import type { Look } from '../../cluster/observe/inspect-cluster.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
@@ -17,21 +18,33 @@ import type { Probes } from '../evidence.ts';
 import { cutOffMembers } from '../examination.ts';
 import { lostVolumes } from './volumes.ts';
 
-/** `suspects`: more machines whose paths to the control plane are probed. Throws only ABORTED. */
+/** `suspectsIn`: more machines whose paths to the control plane are probed. Throws only ABORTED. */
 export async function probe(
+  ctx: Context,
+  fleet: Fleet,
+  { observed, inspected }: Look,
+  suspectsIn: (whole: Observation) => readonly string[] = () => [],
+): Promise<Probes> {
+  const [found, volumes] = await Promise.all([
+    inspected.then((whole) => probeTrouble(ctx, fleet, whole, suspectsIn(whole))),
+    checkVolumes(ctx, fleet, observed),
+  ]);
+  return { ...found, volumes };
+}
+
+async function probeTrouble(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
   suspects: readonly string[],
-): Promise<Probes> {
+): Promise<Omit<Probes, 'volumes'>> {
   const hasLeader = clusterView(fleet.spec, observed).leader !== undefined;
-  const [probed, faults, damagedMembers, volumes] = await Promise.all([
+  const [probed, faults, damagedMembers] = await Promise.all([
     probePeers(ctx, fleet, observed),
     probePathFaults(ctx, fleet, observed, [...cutOffMembers(fleet.spec, observed), ...suspects]),
     hasLeader ? [] : findDamagedMembers(ctx, fleet, observed),
-    checkVolumes(ctx, fleet, observed),
   ]);
-  return { probed, faults, damagedMembers, volumes };
+  return { probed, faults, damagedMembers };
 }
 
 function checkVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {

@@ -6,6 +6,7 @@ import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
 import { connectToServer } from '../../cluster/observe/admission.ts';
+import type { Look } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { timeOf } from '../../cluster/pods/pod-trouble.ts';
 import { hasEnded, isReady, podName } from '../../cluster/pods/pods.ts';
@@ -34,12 +35,8 @@ const OF_WORKLOADS = /^(events|Pending pods|the objects of events|claims):/;
 type Attempt = <T>(what: string, work: () => Promise<T>) => Promise<T | undefined>;
 
 /** `isThorough`: also workers, logs and the API servers' queues. Throws only ABORTED. */
-export async function readReports(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  isThorough: boolean,
-): Promise<Reports> {
+export async function readReports(ctx: Context, fleet: Fleet, look: Look, isThorough: boolean): Promise<Reports> {
+  const { observed } = look;
   const unread: string[] = [];
   const attempt: Attempt = async (what, work) => {
     try {
@@ -59,7 +56,7 @@ export async function readReports(
         readMachineReport(ctx, fleet.machine(name), workloads, local?.memoryBytes),
       ),
     ),
-    isPresent(observed.kube) ? readApiReports(ctx, fleet, observed, isThorough, attempt) : undefined,
+    isPresent(observed.kube) ? readApiReports(ctx, fleet, look, isThorough, attempt) : undefined,
     mapLimit(servers, MACHINES_AT_ONCE, ({ machine }) =>
       attempt(`the queues of the API server on ${machine}`, async () => {
         const kube = await connectToServer(ctx, fleet, machine);
@@ -83,7 +80,7 @@ export async function readReports(
     unread: [...(api?.unread ?? []), ...read.flatMap((one) => one.unread.map((what) => `${what} on ${one.machine}`))],
   };
   const stored =
-    servers.length > 0 && isShortOfSpace(fleet.spec, observed, reports)
+    servers.length > 0 && isShortOfSpace(fleet.spec, await look.inspected, reports)
       ? await attempt('the sizes of objects', async () => readStoredKinds(await connectKube(ctx, fleet)))
       : undefined;
   return { ...reports, stored, unread: [...unread, ...reports.unread] };
@@ -92,27 +89,30 @@ export async function readReports(
 async function readApiReports(
   ctx: Context,
   fleet: Fleet,
-  observed: Observation,
+  { observed, inspected }: Look,
   isThorough: boolean,
   attempt: Attempt,
 ): Promise<Partial<Reports>> {
   const kube = await attempt('events', () => connectKube(ctx, fleet));
   if (kube === undefined) return {};
   const nowMs = observed.takenAtMs;
+  // The probes may have found that this client's server has stopped responding.
+  const afterProbes = <T>(what: string, work: (client: KubeClient, whole: Observation) => Promise<T>) =>
+    inspected.then((whole) => attempt(what, async () => work(await connectKube(ctx, fleet), whole)));
   const [events, namespaces = [], pending, logs = [], elections, failingApplications, serviceAddresses] =
     await Promise.all([
       attempt('events', () => eventClaims(kube)),
       attempt('namespaces', () => namespaceClaims(kube, nowMs)),
       attempt('Pending pods', () => kube.list('Pod', { fieldSelector: 'status.phase=Pending', limit: PODS })),
-      isThorough ? attempt('logs', () => readLogClaims(kube, observed)) : [],
+      isThorough ? afterProbes('logs', readLogClaims) : [],
       isThorough ? attempt('leases', () => readElections(kube, observed)) : [],
       isThorough ? attempt('applications', () => readFailingApplications(kube, observed)) : [],
       attempt('Service addresses', () => readServiceAddresses(kube, fleet.spec)),
     ]);
   const claims = [...(events?.claims ?? []), ...namespaces, ...schedulingClaims(pending?.items ?? [], nowMs), ...logs];
   const [complaints, unbound] = await Promise.all([
-    attempt('the objects of events', () => verifyClaims(kube, fleet.spec, observed, claims)),
-    events && pending && attempt('claims', () => pendingClaims(kube, observed, pending.items)),
+    afterProbes('the objects of events', (client, whole) => verifyClaims(client, fleet.spec, whole, claims)),
+    events && pending && afterProbes('claims', (client, whole) => pendingClaims(client, whole, pending.items)),
   ]);
   const unread = events?.isPartial ? ['some Warning events: there are too many, so each reason is sampled'] : [];
   return { complaints, claims: unbound, elections, failingApplications, serviceAddresses, unread };

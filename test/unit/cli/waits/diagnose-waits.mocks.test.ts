@@ -66,10 +66,22 @@ async function trace(hung: readonly string[], dead: readonly string[] = []): Pro
     const asked = up.filter((one) => request === 'all statuses' || one.name === name);
     return asked.map(({ ID }) => ({ Status: { header: { member_id: ID }, leader } }));
   };
+  const logins = new Map<string, Promise<void>>();
+  const logIn = async (name: string): Promise<never> => {
+    if (!logins.has(name))
+      logins.set(
+        name,
+        timeOut(`${name} login`).finally(() => logins.delete(name)),
+      );
+    await logins.get(name);
+    throw new QuorateError('MACHINE_UNREACHABLE', 'no login');
+  };
   const machine: MachineDriver['machine'] = (_spec, wanted): Machine => ({
     ...machineFromExec(() => expect.fail(), wanted),
     readFile: async () => undefined,
     exec: async (_ctx, argv, options) => {
+      // The readings of a machine share one login.
+      if (dead.includes(wanted.name)) await logIn(wanted.name);
       const request = requestOf(argv);
       const stdout = JSON.stringify(request && (await respond(wanted.name, request))) ?? '';
       if (stdout === '' && !options?.allowFailure) throw new QuorateError('COMMAND_FAILED', 'deadline exceeded');
@@ -78,13 +90,14 @@ async function trace(hung: readonly string[], dead: readonly string[] = []): Pro
     },
   });
   vi.mocked(sleep).mockImplementation((ms) => new Promise((resolve) => setTimeout(resolve, ms)));
-  vi.mocked(probeApiServer).mockResolvedValue({ ready: false });
-  vi.mocked(inspectMachine).mockImplementation(async (_ctx, { name }) => {
-    seen.inspected.push(name);
-    if (!dead.includes(name)) return { facts: healthy.machines[name]?.facts ?? expect.fail() };
-    await timeOut(`${name} facts`);
-    throw new QuorateError('MACHINE_UNREACHABLE', 'no login');
-  });
+  vi.mocked(probeApiServer).mockReset().mockResolvedValue({ ready: false });
+  vi.mocked(inspectMachine)
+    .mockReset()
+    .mockImplementation(async (_ctx, { name }) => {
+      seen.inspected.push(name);
+      if (!dead.includes(name)) return { facts: healthy.machines[name]?.facts ?? expect.fail() };
+      return logIn(name);
+    });
   const bus = new EventBus();
   bus.subscribe(({ code, data }) => {
     if (code === 'condition.changed' && data.state === 'running') seen.progress.push(data.detail ?? data.condition);
@@ -94,7 +107,14 @@ async function trace(hung: readonly string[], dead: readonly string[] = []): Pro
   const running = diagnose({ ...silentContext(), emit: bus.emit }, spec, { drivers }).finally(() => {
     isOver = true;
   });
-  while (!isOver) await vi.advanceTimersToNextTimerAsync();
+  // Between the facts and the first probe, files of this host are read. That takes no time on the test's clock.
+  const readsFiles = () =>
+    vi.mocked(inspectMachine).mock.settledResults.every(({ type }) => type !== 'incomplete') &&
+    vi.mocked(probeApiServer).mock.calls.length === 0;
+  while (!isOver) {
+    await new Promise(setImmediate);
+    if (!readsFiles()) await vi.advanceTimersToNextTimerAsync();
+  }
   await running;
   return seen;
 }
@@ -112,7 +132,8 @@ it('asks etcd again if no member confirms the lost quorum, because all may only 
 
 it('tries dead machines once, and names them while it waits', async () => {
   const { rounds, inspected, progress } = await trace([], ['cp1', 'cp2']);
-  expect(rounds).toEqual([['cp1 facts', 'cp2 facts'], ['cp3 list']]);
+  // The first list was asked for beside the facts, which then showed that two of its machines are dead.
+  expect(rounds.map((round) => round.sort())).toEqual([['cp1 login', 'cp2 login', 'cp3 list', 'cp3 list']]);
   expect(inspected.filter((name) => name === 'w1')).toHaveLength(1);
   expect(progress[0]).toBe('machines are inspected');
   expect(progress.slice(-4)).toEqual([
