@@ -94,7 +94,8 @@ describe('the plan names', () => {
       /differs: \/etc\/sysctl.d\/90-quorate.conf; .*ip_forward is 0/,
     ],
   ])('%s', async (_what, name, change, step) => {
-    expect((await planned(name, change))[0]).toMatch(step);
+    const steps = await planned(name, change);
+    expect(steps.find((one) => !one.startsWith('stage its new binaries'))).toMatch(step);
   });
 });
 
