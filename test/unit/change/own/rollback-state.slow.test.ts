@@ -1,6 +1,6 @@
 // The scripts that keep and restore what a machine ran, run for real with sh, in a directory that stands for its root.
 
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,6 +41,16 @@ beforeEach(() => {
 });
 afterEach(() => rooted.remove());
 
+/** A process that the machine's pgrep finds under this name. */
+async function run(program: string, onSigterm: string): Promise<ChildProcess> {
+  const child = spawn('sh', ['-c', `trap "${onSigterm}" TERM; echo; while :; do sleep 0.05; done`]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  await once(child.stdout, 'data');
+  put(`/pids/${program}`, `${child.pid}\n`);
+  put('/bin/pgrep', '#!/bin/sh\n[ "$1" = -x ] && cat "$ROOT/pids/$2" 2>/dev/null\n', 0o755);
+  return child;
+}
+
 describe('what a machine ran', () => {
   it('comes back as it was: content, mode, manifests, and the units that read it', async () => {
     await saveRollbackState(ctx, machine, STATE, [KUBELET]);
@@ -66,7 +76,7 @@ describe('what a machine ran', () => {
     ['etcd', ['kube-apiserver', 'etcd']],
   ])('comes back after a change of %s once %j have stopped', async (name, stopped) => {
     const manifest = `/etc/kubernetes/manifests/${name}.yaml`;
-    put('/bin/pgrep', '#!/bin/sh\n[ "$1" != -x ] || echo "$2" >> "$ROOT/stopped"\nexit 1\n', 0o755);
+    for (const program of ['kube-apiserver', 'etcd']) await run(program, `echo ${program} >> ${root}/stopped; exit`);
     put(manifest, 'old');
     await saveRollbackState(ctx, machine, STATE, []);
     put(manifest, 'new');
@@ -75,10 +85,7 @@ describe('what a machine ran', () => {
   });
 
   it('is stopped with SIGTERM, and has the time to exit by itself', async () => {
-    const child = spawn('sh', ['-c', 'trap "sleep 0.3; exit 5" TERM; echo; while :; do sleep 0.05; done']);
-    onTestFinished(() => void child.kill('SIGKILL'));
-    await once(child.stdout, 'data');
-    put('/bin/pgrep', `#!/bin/sh\necho ${child.pid}\n`, 0o755);
+    const child = await run('etcd', 'sleep 0.3; exit 5');
     expect([await stopProgram(ctx, machine, 'etcd'), child.exitCode]).toEqual([true, 5]);
   });
 

@@ -110,8 +110,8 @@ describe.skipIf(!isPossible)('a wipe (needs user namespaces)', () => {
 
   it('leaves none of its state beside the backups', async () => {
     const state = '/var/lib/quorate';
-    // Only adopted clusters have the first; the second is listed by its files.
-    const apart: readonly string[] = [paths.KUBEADM_STATE_DIR, paths.BACKUP_STATE_DIR];
+    // Only adopted clusters have the first two; the third is listed by its files.
+    const apart: readonly string[] = [paths.KUBEADM_STATE_DIR, paths.KUBEADM_STAGE_DIR, paths.BACKUP_STATE_DIR];
     const own = Object.entries(paths)
       .flatMap(([name, value]) =>
         String(value)
