@@ -3,7 +3,7 @@ import type { Duration } from '../findings.ts';
 import { type Cluster, type Group, memo } from './cluster.ts';
 import type { Disruption } from './failures/disruption.ts';
 import { volumesOf } from './scheduler/volumes.ts';
-import { exactly, plus, REATTACH } from './timing.ts';
+import { plus, REATTACH } from './timing.ts';
 
 /** Looking for signs of life, and switching off. */
 const SWITCHING: Duration = { min: 5, max: 60 };
@@ -34,5 +34,8 @@ export function fenceDelay({ cluster, kind, nodes }: Disruption, group: Group): 
   );
   const { exclusive } = volumesOf(group);
   if (!isCovered || !(exclusive || group.workload.controller === 'stateful')) return undefined;
-  return plus(exactly(watcher.afterSeconds), SWITCHING, ...(exclusive ? [REATTACH] : []));
+  return plus({ min: 0, max: watcher.afterSeconds }, SWITCHING, ...(exclusive ? [REATTACH] : []));
 }
+
+/** From the loss. If a BMC reports "off", the watcher fences the node before it is NotReady. */
+export const fencedAfter = (detected: Duration, delay: Duration): Duration => plus({ ...detected, min: 0 }, delay);

@@ -14,7 +14,7 @@ import {
 } from './cluster.ts';
 import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effects.ts';
 import type { Disruption } from './failures/disruption.ts';
-import { fenceDelay, uncoveredRemark } from './fencing.ts';
+import { fenceDelay, fencedAfter, uncoveredRemark } from './fencing.ts';
 import { ADD_CAPACITY, ADD_NODES, advice, honorTaints, leaveLostNodes, nameOf } from './fixes/remedies.ts';
 import { add, append, cached } from './maps.ts';
 import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './scheduler/placement.ts';
@@ -304,7 +304,7 @@ export class Forecasts {
     }
     this.detected ??= detection(cluster, nodes);
     const fence = fenceDelay(this.disruption, group);
-    if (fence) return plus(this.detected, fence, startOf(group), ...preempting);
+    if (fence) return plus(fencedAfter(this.detected, fence), startOf(group), ...preempting);
     const delays = (this.stopped.get(group) ?? []).map(({ node }) => (node && this.conditions.delays?.get(node)) ?? 0);
     const queued = { min: 0, max: delays.reduce((a, b) => Math.min(a, b)) };
     return plus(this.detected, queued, exactly(tolerationSeconds(group)), startOf(group), ...preempting);

@@ -148,7 +148,7 @@ describe('a watcher', () => {
     };
     expect(predict(['w1'], ['w1'])).toMatchObject({
       outcome: 'returns',
-      seconds: { min: 40 + 30 + 5 + 5 + 1, max: 60 + 30 + 60 + 60 + 15 },
+      seconds: { min: 5 + 5 + 1, max: 60 + 30 + 60 + 60 + 15 },
       why: expect.stringContaining('fence watcher'),
     });
     expect(predict(['w2'], ['w1'])).toMatchObject({
