@@ -192,7 +192,7 @@ async function runModule(
     if (typeof result === 'object') writeResult({ ...session, theme }, options, command.kind, result, opened);
   } catch (error) {
     // An error that lists unreachable machines does not know that they were only slow.
-    if (!session.ctx.signal.aborted && !isTimeout(error)) warnOfTimeouts(argv);
+    if (!isTimeout(error)) warnOfTimeouts(argv);
     await close();
     // After --timeout or Ctrl-C, machines that were cut off look slow.
     const { signal } = session.ctx;

@@ -86,7 +86,7 @@ export function openSession(
   const renderer = makeRenderer(io, options);
   const journal = createJournal(redactor);
   const inProgress = watchInProgress();
-  const timeouts = watchTimeouts();
+  const timeouts = watchTimeouts(controller.signal);
   for (const { onEvent } of [renderer, journal, inProgress, timeouts]) bus.subscribe(onEvent);
   const warnings = collectWarnings(bus, redactor);
   const { timeoutMs } = options;

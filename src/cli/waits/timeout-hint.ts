@@ -24,7 +24,7 @@ export interface TimeoutWatch {
 }
 
 /** For commands such as status and up that skip a machine: they return a result, so no error carries the hint. */
-export function watchTimeouts(): TimeoutWatch {
+export function watchTimeouts(stopped: AbortSignal): TimeoutWatch {
   const machines = new Map<string, string>();
   return {
     onEvent: (event) => {
@@ -34,6 +34,8 @@ export function watchTimeouts(): TimeoutWatch {
       else machines.delete(key);
     },
     warning: (argv, env) => {
+      // Machines that were cut off look slow, and so do the dead ones that a watcher has seen.
+      if (stopped.aborted) return undefined;
       const names = [...new Set(machines.values())].sort();
       const advice = names.length === 0 ? undefined : timeoutAdvice(argv, env);
       return advice && `a command timed out on ${names.join(', ')}; ${advice}`;

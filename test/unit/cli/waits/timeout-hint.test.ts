@@ -52,8 +52,9 @@ describe('the hint of a timeout', () => {
   });
 });
 
-it('a result warns of the machines whose command timed out, unless it finished later', () => {
-  const [bus, watch] = [new EventBus(), watchTimeouts()];
+it('a result warns of the machines whose command timed out, unless it finished later or was stopped', () => {
+  const stop = new AbortController();
+  const [bus, watch] = [new EventBus(), watchTimeouts(stop.signal)];
   bus.subscribe(watch.onEvent);
   const command = { argv: ['facts'], exitCode: 0, durationMs: 1 };
   expect(watch.warning(['status'], {})).toBeUndefined();
@@ -62,6 +63,8 @@ it('a result warns of the machines whose command timed out, unless it finished l
   expect(watch.warning(['status'], {})).toBe(
     'a command timed out on cp2; on slow machines, raise the timeouts: quorate --time-factor 3 status',
   );
+  stop.abort();
+  expect(watch.warning(['status'], {})).toBeUndefined();
 });
 
 describe('a bad time factor', () => {
