@@ -66,6 +66,7 @@ export const PROOF: readonly string[] = [
   'life/life',
   'adopt/life',
   'upgrades/minor',
+  'upgrades/tested-set',
   'power/cuts',
 ];
 
