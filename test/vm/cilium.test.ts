@@ -136,6 +136,12 @@ describe('Debian 13 as a worker with Cilium', () => {
     expect(await vm.must('stat -fc %T /sys/fs/cgroup')).toBe('cgroup2fs');
   });
 
+  it('keeps its DHCP lease while the other node checks for address conflicts', async () => {
+    const { vm, operator } = server();
+    await operator.must(['health', '--wait', '30m']);
+    expect(await vm.must('journalctl --identifier dhcpcd')).toMatch(/^(?!.* claims ).* leased /s);
+  });
+
   it('runs a pod under AppArmor, behind the gateway', async () => {
     const { vm, startPod } = server();
     await startPod('w1');

@@ -6,8 +6,8 @@ use strict;
 use warnings;
 use Socket;
 my ($device, @nodes) = @ARGV;
-# linux/if_packet.h and linux/if_ether.h; Perl has no names for them.
-my ($AF_PACKET, $ETH_P_ARP) = (17, 0x0806);
+# linux/if_packet.h, linux/if_ether.h and asm-generic/socket.h; Perl has no names for them.
+my ($AF_PACKET, $ETH_P_ARP, $SO_BINDTODEVICE) = (17, 0x0806, 25);
 my $is_broadcast = grep { !m{/} } @nodes;
 
 sub give_up { $is_broadcast ? die "cannot send ARP requests on $device: $!\n" : exit }
@@ -31,6 +31,21 @@ for (@nodes) {
   $silent{inet_aton($address)} = [$address, hardware($mac // 'ff:ff:ff:ff:ff:ff')];
 }
 
+# This machine's address on the way to another one. Nothing is sent.
+sub source {
+  socket(my $route, AF_INET, SOCK_DGRAM, 0) or give_up();
+  setsockopt($route, SOL_SOCKET, $SO_BINDTODEVICE, $device) or give_up();
+  connect($route, sockaddr_in(9, $_[0])) or give_up();
+  my $ip = (sockaddr_in(getsockname($route)))[1];
+  return $ip eq $_[0] ? () : $ip;
+}
+
+# dhcpcd takes a broadcast without a sender's address (RFC 5227) for a conflict, and gives up the host's address.
+# In a tunnel the request has none, because then no setting for ARP forbids the answer.
+my ($source) = $is_broadcast ? map { source($_) } keys %silent : '';
+exit if !defined $source;
+delete $silent{$source};
+
 sub ask {
   my ($size, $seconds) = @_;
   my $sent = 0;
@@ -39,8 +54,7 @@ sub ask {
     sleep 1 if $is_broadcast && $sent > 0 && $sent % 7 == 0;
     $sent++;
     my $mac = $silent{$ip}[1];
-    # Without a sender's address, as RFC 5227 probes are: then no setting for ARP forbids the answer.
-    my $request = pack('nnCCna6a4a6a4', 1, 0x0800, 6, 4, 1, $own, '', $mac, $ip);
+    my $request = pack('nnCCna6a4a6a4', 1, 0x0800, 6, 4, 1, $own, $source, $mac, $ip);
     send($socket, $request . "\0" x ($size - length $request), 0, place($index, $mac));
   }
   while (%silent && $seconds > 0) {

@@ -70,23 +70,30 @@ it('a second interface and proxy ARP are no conflict, and a failed probe is no p
   expect(resultOf(addressesUnique, spec, answering({}, ['cp1: timed out'])).state).toBe('unknown');
 });
 
-it('the probe hears each owner, and the repair removes only the shared address', async ({ skip }) => {
+it('the probe hears each owner and claims no address, and the repair removes only the shared address', async ({
+  skip,
+}) => {
   if ((await inNamespaces('mount -t sysfs sysfs /sys; ip link add lan type bridge')).failed) skip();
   const { stdout, stderr } = await inNamespaces(`
     mount -t sysfs sysfs /sys
     ip link add lan up type bridge
+    ip address add 192.0.2.3/24 dev lan
     for n in 1 2; do
       ip netns add host$n
       ip link add port$n up master lan type veth peer name eth0 address 02:00:00:00:00:0$n netns host$n
       ip -n host$n link set eth0 up
+      ip netns exec host$n sh -c 'cd /proc/sys/net/ipv4/conf/all; echo 2 > arp_ignore; echo 1 > rp_filter'
       ip -n host$n address add 192.0.2.$n/24 dev eth0
       ip -n host$n address add 192.0.2.9/24 dev eth0
     done
     until [ "$(bridge link | grep -c forwarding)" = 2 ] && ip link show lan | grep -q 'state UP'; do sleep 0.1; done
     ask() { perl -e ${shellQuote(askByArp)} lan "$@" | sort; }
-    ask 192.0.2.9 192.0.2.8
+    ask 192.0.2.3
+    ask 192.0.2.9 192.0.2.8 192.0.2.3
     ip -n host2 -4 address flush to 192.0.2.9/32
-    ask 192.0.2.9 192.0.2.2`);
+    ask 192.0.2.9 192.0.2.2
+    ip -n host2 -4 neighbour | cut -d ' ' -f 1`);
   const owner = (host: number, mac: number) => `owner\t192.0.2.${host}\t02:00:00:00:00:0${mac}`;
-  expect(stdout.split('\n'), stderr).toEqual([owner(9, 1), owner(9, 2), owner(2, 2), owner(9, 1)]);
+  // A host learns no neighbour from a request without a sender's address, which dhcpcd takes for a conflict.
+  expect(stdout.split('\n'), stderr).toEqual([owner(9, 1), owner(9, 2), owner(2, 2), owner(9, 1), '192.0.2.3']);
 });
