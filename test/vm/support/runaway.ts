@@ -5,6 +5,8 @@ import { VM_DEADLINE, type Vm } from './vm.ts';
 
 export const RUNAWAY = ['dd', 'if=/dev/zero', 'of=/dev/null', 'bs=16G', 'count=1', 'iflag=fullblock'] as const;
 export const CRITICAL_POD_SCORE = -997;
+/** The kernel kills a process rather than evict pages that are younger than this. */
+const KEEP_PAGES_MS = '/sys/kernel/mm/lru_gen/min_ttl_ms';
 
 /** `units`: they must keep their processes. Prints what the kernel has killed. */
 export async function expectToOutliveRunaway(
@@ -21,11 +23,14 @@ done`);
   expect(before).toMatch(/^(\S+( [1-9]\d*)+ score -(999|1000)\n?)+$/);
   // The kernel kills the host's other services first, and the VM loses its address with the DHCP client.
   await vm.must('for pid in $(pgrep -x dhcpcd); do echo -1000 > /proc/$pid/oom_score_adj; done');
+  // Otherwise the emulated machine thrashes for minutes before each kill. The choice of the victim stays the same.
+  await vm.must(`echo 3600000 > ${KEEP_PAGES_MS}`);
   await start();
   const kills = "dmesg | grep -o 'Killed process .*'";
   const ofRunaway = `total-vm:167[0-9]{5}kB.*oom_score_adj:${CRITICAL_POD_SCORE}`;
   const isKilled = () => vm.must(`${kills} | grep -E '${ofRunaway}'`);
   await until('the kernel has killed the runaway', isKilled, { ...VM_DEADLINE, everyMs: 15_000 });
+  await vm.must(`echo 0 > ${KEEP_PAGES_MS}`);
   process.stdout.write(`${before}\n${await vm.must(kills)}\n`);
   expect(await processes()).toBe(before);
 }
