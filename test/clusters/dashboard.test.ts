@@ -67,22 +67,20 @@ it('shows a worker that joins', async () => {
 });
 
 it('knows a run that drains a node, and names it after a kill', async () => {
-  const containers = [{ name: 'held', image: imageReference('pause', VERSION) }];
+  // The drain waits for this pod until the test ends it.
+  const lifecycle = { preStop: { sleep: { seconds: 3600 } } };
+  const containers = [{ name: 'held', image: imageReference('pause', VERSION), lifecycle }];
+  const pod = { containers, terminationGracePeriodSeconds: 3600 };
   const labels = { app: 'held' };
   await kubectl(['cordon', ...CONTROL_PLANES]);
   await apply({
     apiVersion: 'apps/v1',
     kind: 'Deployment',
     metadata: { name: 'held' },
-    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: pod } },
   });
   await kubectl(['rollout', 'status', 'deployment/held']);
   await kubectl(['uncordon', ...CONTROL_PLANES]);
-  // The drain waits for this pod until the test lets it go.
-  const pod = (await kubectl(['get', 'pod', '-l', 'app=held', '-o', 'name'])).trim();
-  const hold = (finalizers: readonly string[]) =>
-    kubectl(['patch', pod, '--type=merge', '-p', JSON.stringify({ metadata: { finalizers } })]);
-  await hold(['example.com/held']);
   const reboot = start(['machine', 'reboot', 'w1', '--yes', '-f', file]);
   const command = 'quorate machine reboot w1';
   try {
@@ -104,7 +102,15 @@ it('knows a run that drains a node, and names it after a kill', async () => {
   expect.soft(status).toMatchObject({ run: { state: 'interrupted' }, situations: [{ command }] });
   expect.soft(diagnosis).toContain(`${command} was interrupted at w1`);
   await shows({ tone: 'warning', run: '', commands: [command] });
-  await hold([]);
+  await kubectl([
+    'delete',
+    'pods',
+    '-l',
+    'app=held',
+    '--field-selector=spec.nodeName=w1',
+    '--grace-period=0',
+    '--force',
+  ]);
   await mustRun(['machine', 'reboot', 'w1', '--yes', '-f', file]);
   await shows(GREEN);
   expect(await advised()).toEqual([command]);
