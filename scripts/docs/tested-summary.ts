@@ -37,8 +37,8 @@ const ROWS: Readonly<Record<string, string>> = {
 const INTRO = `quorate has no production record. Its clusters have run on amd64, with components compiled from source.
 
 In this table, every machine is a Debian container, including the hosts over SSH and those of adopted kubeadm clusters.
-Clusters of one machine have also run in an emulated VM with Debian 13's own kernel. The adopted clusters have static
-routes as their pod network.`;
+An emulated VM with Debian 13's own kernel has also been a whole cluster, a worker with Cilium, and a load balancer. The
+adopted clusters have static routes as their pod network.`;
 
 const LEGEND = `"Yes" means that the latest recorded run passed, possibly with an earlier version of quorate. "No" means that no run is
 recorded, and "n/a" that the operation does not apply. "Failed" means that the operation's step
@@ -49,7 +49,7 @@ const NEVER = `## Never run
 
 - Physical servers, and real fence devices: a BMC, a PDU or a hypervisor.
 - Ubuntu itself, for which a modified Debian stands in. A cluster on arm64.
-- A healthy cluster with Cilium on a stock kernel, and a node with a stock kernel that runs out of memory.
+- Cilium on a control plane with a stock kernel.
 - quorate on macOS or Windows.
 - Upstream's release servers, and so their binaries, images and signatures.
 - A real cloud. The AWS module and the cloud controller manager have run against an emulator.
