@@ -17,6 +17,7 @@ import { adoption } from './host/adoption.ts';
 import { hardwareProbe } from './host/hardware-probe.ts';
 import { hostKernel, lateSysctls } from './host/kernel-files.ts';
 import { shellProfile } from './host/shell-profile.ts';
+import { sshdOomPolicy } from './host/sshd.ts';
 import { backup } from './jobs/backup.ts';
 import { defragmentation } from './jobs/defragmentation.ts';
 import { jobRetries } from './jobs/job-retries.ts';
@@ -44,6 +45,7 @@ export const CATALOGUE: readonly Component[] = [
   network,
   hostKernel,
   lateSysctls,
+  sshdOomPolicy,
   podNetwork,
   sourceFilter,
   tcpTimeouts,

@@ -1,11 +1,12 @@
 import type { Observation } from '../../cluster/observed.ts';
+import { sshdOomPolicy } from '../../node/host/sshd.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { certificateSteps, refusePkiConflicts } from '../certificates/certificates.ts';
 import { refuseNewNames } from '../certificates/company-cas.ts';
 import { nodeTrustSteps } from '../certificates/node-trust.ts';
 import { requireHostFileContents, withHostFileSteps } from '../files/host/files.ts';
 import { withHostKernelSteps } from '../files/host/kernel.ts';
-import { fileGroupInput } from '../files/node-groups.ts';
+import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
 import type { RepairPhase, Step } from '../plan/step.ts';
 import { podRetrySteps } from '../pod-network/new-pods.ts';
 import { tcpTimeoutSteps } from '../pod-network/tcp-timeouts.ts';
@@ -38,6 +39,7 @@ function machineSteps(spec: ClusterSpec, observed: Observation, machine: Machine
       ...withHostFileSteps(input, packageSteps(spec, observed, machine)),
       ...softwareSteps(spec, observed, machine),
     ]),
+    ...componentSteps(input, [sshdOomPolicy]),
     ...cniPluginSteps(spec, observed, machine),
     ...tcpTimeoutSteps(spec, observed, machine),
     ...podRetrySteps(spec, observed, machine),

@@ -2,8 +2,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
+import { sshdOomPolicy } from '../../../../src/node/host/sshd.ts';
+import type { DriverKind } from '../../../../src/spec/types.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
-import { everyFile, machineOf, makeFacts } from '../helpers.ts';
+import { everyFile, fileOf, filesOn, machineOf, makeFacts } from '../helpers.ts';
 
 /** The kubelet's score for node-critical pods (pkg/kubelet/qos/policy.go). */
 const CRITICAL_PODS = -997;
@@ -20,6 +22,15 @@ it.each([
   ['nginx', 'nginx'],
 ] as const)('with %s, the kernel kills every pod before %s', (type, unit) => {
   expect(Number(/^OOMScoreAdjust=(.+)$/m.exec(dropInOf(type, unit))?.[1])).toBeLessThan(CRITICAL_PODS);
+});
+
+it('systemd does not stop sshd of a host over SSH when the kernel has killed a login', () => {
+  const spec = makeSpec();
+  const filesWith = (driver: DriverKind) => filesOn(spec, { ...machineOf(spec, 'w1'), driver }, sshdOomPolicy);
+  expect(fileOf(filesWith('ssh'), '/etc/systemd/system/ssh.service.d/20-quorate-oom.conf')).toContain(
+    '[Service]\nOOMPolicy=continue\n',
+  );
+  expect(filesWith('local')).toEqual([]);
 });
 
 it.runIf(process.platform === 'linux')('a reload sets the score of the main process and of its children', async () => {
