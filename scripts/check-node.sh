@@ -1,13 +1,12 @@
 #!/bin/sh
-# Ends with a clear error unless Node 20.19 or newer is here.
+# Ends with a clear error unless Node.js 26 or newer is here.
 set -eu
 if ! command -v node >/dev/null 2>&1; then
-  echo "Node 20.19 or newer is needed, and there is no 'node' on the PATH. Install it (nodejs.org), then run this again." >&2
-  exit 3
+  found="there is no 'node' on the PATH"
+elif node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)'; then
+  exit 0
+else
+  found="this is $(node --version)"
 fi
-node -e '
-const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`Node 20.19 or newer is needed; this is ${process.version}.`);
-  process.exit(3);
-}'
+echo "Node.js 26 or newer is needed, and $found. Install one from https://nodejs.org/en/download" >&2
+exit 3

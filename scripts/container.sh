@@ -9,7 +9,7 @@ fi
 inside='
 set -e
 apt-get update -q
-apt-get install -y -q ca-certificates git make nodejs npm
+apt-get install -y -q ca-certificates git make
 tar -C /clone --exclude=./node_modules --exclude=./dist -cf - . | tar --no-same-owner -xf -
 make up || true
 exec bash'
@@ -17,4 +17,4 @@ exec bash'
 exec docker run --rm --interactive --tty --privileged --init --cgroupns=host --name quorate-demo \
   --volume "$PWD:/clone:ro" --volume /lib/modules:/lib/modules:ro \
   --volume quorate-cache:/var/cache/quorate --volume /var/lib/quorate \
-  --workdir /quorate debian:13 bash -c "$inside"
+  --workdir /quorate node:26-trixie-slim bash -c "$inside"

@@ -1,5 +1,5 @@
-// Runs a TypeScript file of this checkout: node scripts/run-ts.mjs FILE [ARGUMENTS]. Node 20 cannot do that itself,
-// so the file is bundled first. It ends with the file's exit code; Ctrl-C reaches the file.
+// Runs a TypeScript file of this checkout: node scripts/run-ts.mjs FILE [ARGUMENTS].
+// It bundles the file first, because Node.js imports neither JSX nor shell scripts. Ctrl-C reaches the file.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: sh scripts/ci/audit.sh "$FILE"
         env:
           FILE: ${{ matrix.file }}

@@ -14,10 +14,6 @@ concurrency:
 
 jobs:
   check:
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -26,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - name: Install the programs that unit tests need
         run: sudo sh scripts/setup-host.sh check

@@ -21,7 +21,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - id: list
         run: sh scripts/ci/list-tests.sh
 
@@ -39,7 +39,7 @@ jobs:
     timeout-minutes: 300
     # Local machines need a Debian host, and their overlays cannot be on the container's own.
     container:
-      image: debian:13
+      image: node:26-trixie-slim
       options: --privileged --init --cgroupns=host
       volumes:
         - /tmp
@@ -55,7 +55,7 @@ jobs:
       TARGET: ${{ matrix.target }}
     steps:
       - name: Install what the README asks for
-        run: apt-get update -q && apt-get install -y -q ca-certificates git make nodejs npm
+        run: apt-get update -q && apt-get install -y -q ca-certificates git make
       - uses: actions/checkout@v4
         with:
           # The upgrade tests build an earlier commit.

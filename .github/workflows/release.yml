@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: make require-proof
       - name: Install the programs that unit tests need
         run: sudo sh scripts/setup-host.sh check
@@ -74,7 +74,7 @@ jobs:
           path: dist/release
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/attest-build-provenance@v3
         with:
           subject-checksums: dist/release/SHA256SUMS

@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 90
     # Local machines need a Debian host, and their overlays cannot be on the container's own.
     container:
-      image: debian:13
+      image: node:26-trixie-slim
       options: --privileged --init --cgroupns=host
       volumes:
         - /var/cache/quorate
@@ -32,7 +32,7 @@ jobs:
       NO_COLOR: "1"
     steps:
       - name: Install what the README asks for
-        run: apt-get update -q && apt-get install -y -q ca-certificates git make nodejs npm
+        run: apt-get update -q && apt-get install -y -q ca-certificates git make
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
@@ -69,7 +69,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: make setup
       - run: sh scripts/ci/ssh-host.sh ./quorate cilium
 
@@ -82,7 +82,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: make lock
       - uses: actions/upload-artifact@v4
         if: always()
@@ -100,5 +100,5 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: make newer

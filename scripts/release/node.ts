@@ -8,7 +8,7 @@ import type { Context } from '../../src/core/context.ts';
 import { exists } from '../../src/core/files/file.ts';
 import { runCommand } from '../../src/core/processes/command.ts';
 
-export const NODE_VERSION = 'v24.18.1';
+export const NODE_VERSION = 'v26.15.1';
 export const NODE_DOWNLOADS = 'https://nodejs.org/dist';
 
 /** `header`: the offset and bytes that name the processor in an ELF or Mach-O file. */

@@ -2,6 +2,7 @@
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
+import { runCommand } from '../core/processes/command.ts';
 import { cachePath, lookUpCache, makeStagingDir, storeInCache, withCacheLock } from './cache.ts';
 import { type ReleaseNetwork, releaseNetwork } from './download/http.ts';
 import { downloadPublished } from './download/releases.ts';
@@ -23,8 +24,8 @@ interface Running {
 }
 
 /**
- * Returns a node binary that needs only the C++ library, which apt needs too. If the distribution has split Node.js
- * into shared libraries, downloads the official build. Throws an Error with a short reason, ABORTED, DISK_FULL.
+ * Returns a node binary that needs only libatomic, and the C++ library that apt needs too. If the distribution has split
+ * Node.js into shared libraries, downloads the official build. Throws an Error with a short reason, ABORTED, DISK_FULL.
  */
 export async function nodeRuntime(
   ctx: Context,
@@ -58,4 +59,12 @@ export async function nodeRuntime(
     });
   });
   return { path: cachePath(key), version, url };
+}
+
+/** This host's libatomic, if the binary `node` loads it. A minimal Debian lacks it. */
+export async function atomicLibraryOf(ctx: Context, node: string): Promise<string | undefined> {
+  if (process.platform !== 'linux') return undefined;
+  const { stdout } = await runCommand(ctx, ['ldd', node]);
+  if (stdout.includes('libatomic.so.1 => not found')) throw new Error('this host lacks the package libatomic1');
+  return /libatomic\.so\.1 => (\/.+) \(/.exec(stdout)?.[1];
 }

@@ -330,6 +330,7 @@ describe('hosts over SSH', () => {
     const files = join(scratch, 'home.tar');
     await execa('tar', ['-cf', files, '-C', alice.home, 'quorate', '.cache', '-C', ROOT, 'scripts/ci']);
     await hosts.upload('w1', files, '/var/tmp/home.tar');
+    await shell('w1', 'apt-get install -qy libatomic1');
     // The script's own network must lead nowhere.
     await shell('w1', 'apt-get install -qy --download-only haproxy keepalived age && ip route flush default');
     const factor = `QUORATE_TIME_FACTOR=${process.env.QUORATE_TIME_FACTOR ?? ''}`;

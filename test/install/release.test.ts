@@ -56,8 +56,7 @@ it.each(['archive', 'package'])('the %s has all that its manual refers to', (nam
 
 it.each([
   ['archive', NODE_VERSION],
-  ['package', 'v20.19.0'],
-  ['package', 'v22.22.0'],
+  ['package', 'v26.0.0'],
   ['package', NODE_VERSION],
 ])('the %s prints no warning with Node.js %s', async (name, version) => {
   const ctx = silentContext();
@@ -87,7 +86,7 @@ it.each([
     kind: 'Assessment',
   });
 
-  // The public key comes from X25519, which Node.js 20 calls experimental.
+  // Node.js warns about experimental algorithms, and age uses Web Crypto.
   const { identity, recipient } = await newAgeKey();
   await mkdir(join(home, 'keys'));
   await writeFile(join(home, 'keys/demo.agekey'), identity, { mode: 0o600 });

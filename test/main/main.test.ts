@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../src/core/errors.ts';
 import { LOCAL_VOLUMES_DIR } from '../../src/node/paths.ts';
 import { answerAt, answersByName, startWorkload, workloadPods } from '../support/applications/workload.ts';
@@ -24,7 +24,6 @@ import {
 import { underLoad } from '../support/clients/load.ts';
 import { startWriting } from '../support/clients/writer.ts';
 import { losePermanently } from '../support/faults/loss.ts';
-import { unpackDebianNode } from '../support/hosts/debian-node.ts';
 import { apply, get, kubectl } from '../support/kubectl.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
@@ -64,17 +63,8 @@ afterAll(async () => {
 });
 
 describe('a cluster of three control planes and two workers', () => {
-  it("is built by up, and is healthy, with Debian 13's Node.js", async () => {
-    const { env, version, runs, remove } = await unpackDebianNode();
-    onTestFinished(remove);
-    await mustRun(['up', '--yes', '-f', CLUSTER_FILE], { env });
-    await mustRun(['health', '--wait', '10m', '-f', CLUSTER_FILE], { env });
-    expect(JSON.parse((await mustRun(['version', '-o', 'json'], { env })).stdout)).toMatchObject({ node: version });
-    const commands = (await runs()).flatMap((line) => /quorate\.js (\w+)/.exec(line)?.[1] ?? []);
-    expect(commands).toEqual(['up', 'health', 'version']);
-  });
-
-  it("is healthy with this host's Node.js", async () => {
+  it('is built by up, and is healthy', async () => {
+    await mustRun(['up', '--yes', '-f', CLUSTER_FILE]);
     await expectHealthy();
     expect(await json<Status>('status')).toMatchObject({ quorum: { voters: 3, up: 3 } });
   });

@@ -2,13 +2,12 @@
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { codeInText, page, section, shellLines } from '../helpers/manual/pages.ts';
 import { AGNHOST, loadAgnhostOnto } from '../support/applications/image.ts';
 import { clustersOnHost, traces } from '../support/checks/host-state.ts';
 import { LAUNCHER, mustRun, ROOT } from '../support/cli.ts';
 import { typeLine } from '../support/clients/terminal.ts';
-import { chosenNode, type DebianNode } from '../support/hosts/debian-node.ts';
 
 /** The pages use these names, so a cluster of the person who runs the tests can have them, too. */
 async function claim(cluster: string): Promise<() => Promise<void>> {
@@ -20,17 +19,12 @@ async function claim(cluster: string): Promise<() => Promise<void>> {
 }
 
 describe('the quick start of the README', () => {
-  let node: Pick<DebianNode, 'env' | 'remove'> | undefined;
-  beforeAll(async () => {
-    node = await chosenNode();
-    return claim('demo');
-  });
-  afterAll(() => node?.remove());
+  beforeAll(() => claim('demo'));
 
   // `make test` runs suites such as this one.
   const lines = shellLines(section(page('README.md'), 'Quick start')).filter((line) => line !== 'make test');
 
-  it.each(lines)('%s', (line) => typeLine(line, { cwd: ROOT, env: node?.env }));
+  it.each(lines)('%s', (line) => typeLine(line, { cwd: ROOT }));
 
   it('leaves nothing on this host', async () => {
     expect(lines).toContain('make down');

@@ -6,7 +6,7 @@ import manifest from '../../../package.json' with { type: 'json' };
 import { type BundleFile, QUORATE_PROGRAM } from '../../artifacts/bundle/format.ts';
 import { purl, type SbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { hostFile } from '../../artifacts/bundle/write.ts';
-import { type NodeRuntime, nodeRuntime } from '../../artifacts/node-runtime.ts';
+import { atomicLibraryOf, type NodeRuntime, nodeRuntime } from '../../artifacts/node-runtime.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { exists, readTextOrUndefined } from '../../core/files/file.ts';
@@ -29,6 +29,8 @@ const BESIDE = [
 ];
 /** The first path where the launcher looks for Node.js. */
 export const NODE_PATH = 'bin/node';
+/** The launcher uses it where the host has none. */
+const ATOMIC_PATH = 'lib/libatomic.so.1';
 
 export interface CliDistribution {
   readonly files: readonly BundleFile[];
@@ -57,7 +59,12 @@ export async function cliDistribution(ctx: Context, from = HERE): Promise<CliDis
   try {
     const node = await nodeRuntime(ctx);
     const file = await hostFile(join(QUORATE_PROGRAM, NODE_PATH), node.path);
-    return { files: [...files, file], components: [own, nodeComponent(node, file)] };
+    const library = await atomicLibraryOf(ctx, node.path);
+    const libraries = library === undefined ? [] : [await hostFile(join(QUORATE_PROGRAM, ATOMIC_PATH), library)];
+    return {
+      files: [...files, file, ...libraries],
+      components: [own, nodeComponent(node, file), ...libraries.map(atomicComponent)],
+    };
   } catch (error) {
     throwIfAborted(ctx);
     const problem = `the bundle does not include Node.js; install it on the offline host: ${messageOf(error)}`;
@@ -78,6 +85,11 @@ export function nodeComponent(
 ): SbomComponent {
   const identity = { name: 'node', version, purl: purl('generic', 'node', version) };
   return { type: 'platform', ...identity, licence: 'MIT', sha256, path, url };
+}
+
+function atomicComponent({ sha256, path }: BundleFile): SbomComponent {
+  const identity = { name: 'libatomic', version: '1', purl: purl('generic', 'libatomic', '1') };
+  return { type: 'library', ...identity, licence: 'GPL-3.0-or-later WITH GCC-exception-3.1', sha256, path };
 }
 
 /** `pattern`: a file or a directory below `root`. A `*` stands for a part of one name. */

@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 
 /**
- * Runs `work` with a signal that aborts with any of `sources`. In Node.js 20, AbortSignal.any leaves an entry in its
- * sources for each call, so a process that runs for months would grow.
+ * Runs `work` with a signal that aborts with any of `sources`. A signal of AbortSignal.any lives as long as its
+ * sources once a listener stays on it, so a process that runs for months would grow.
  */
 export async function withOwnSignal<T>(
   sources: readonly AbortSignal[],

@@ -5,7 +5,7 @@ set -eu
 mkdir -p debs/partial root/opt root/usr/local/bin
 apt-get install -qy --download-only --no-install-recommends -o Debug::NoLocking=true \
   -o Dir::State::status="$PWD/status" -o Dir::Cache="$PWD" -o Dir::Cache::archives=debs \
-  python3-pexpect python3-pycurl ipmitool inetutils-telnet
+  python3-pexpect python3-pycurl ipmitool inetutils-telnet libatomic1
 # Its other dependencies are the SDKs of clouds.
 (cd debs && apt-get download fence-agents)
 for package in debs/*.deb; do dpkg --extract "$package" root; done

@@ -3,6 +3,7 @@ import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { execa } from 'execa';
+import { atomicLibraryOf } from '../../../src/artifacts/node-runtime.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { FileContent } from '../../../src/core/files/file.ts';
 import { BASE_PACKAGES } from '../../../src/machines/local/images/base-packages.ts';
@@ -18,12 +19,12 @@ export interface Ran {
 }
 
 /**
- * Arguments: lower and upper directory, work directory, root, Node.js, this checkout, then argv. Mounts and networks
- * are its own.
+ * Arguments: lower and upper directory, work directory, root, Node.js, its libatomic, this checkout, then argv. Mounts
+ * and networks are its own.
  */
 const ENTER = `set -eu
-lower=$1 upper=$2 work=$3 root=$4 node=$5 checkout=$6
-shift 6
+lower=$1 upper=$2 work=$3 root=$4 node=$5 atomic=$6 checkout=$7
+shift 7
 mount -t overlay userland -o "lowerdir=$lower,upperdir=$upper,workdir=$work" "$root"
 mount -t proc proc "$root/proc"
 mount --rbind /dev "$root/dev"
@@ -35,6 +36,7 @@ mount -o remount,bind,ro "$root/sys/fs/cgroup"
 mkdir -p "$root/usr/local/bin" "$root$checkout"
 touch "$root/usr/local/bin/node"
 mount --bind "$node" "$root/usr/local/bin/node"
+cp "$atomic" "$root/usr/lib/"
 mount --bind "$checkout" "$root$checkout"
 ip link set lo up
 ip link add eth0 type veth peer name other
@@ -83,7 +85,8 @@ export class Userland {
   async run(argv: readonly string[], input: string | Uint8Array = ''): Promise<Ran> {
     const at = (name: string) => join(this.directory, name);
     const space = ['--mount', '--net', '--pid', '--fork', '--kill-child', 'sh', '-c', ENTER, 'enter'];
-    const args = [...space, this.lower, at('upper'), at('work'), at('root'), process.execPath, ROOT, ...argv];
+    const node = [process.execPath, (await atomicLibraryOf(silentContext(), process.execPath)) ?? ''];
+    const args = [...space, this.lower, at('upper'), at('work'), at('root'), ...node, ROOT, ...argv];
     const { exitCode, all } = await execa('unshare', args, { reject: false, all: true, input });
     return { exitCode, said: all };
   }

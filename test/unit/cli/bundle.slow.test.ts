@@ -246,7 +246,7 @@ describe('the bundled CLI', () => {
     const proxy = await startProxy('socks5', server);
     for (const target of [{ server }, { server, proxy: proxy.url }]) {
       writeFileSync(join(dir, 'kubeconfig'), kubeconfigOf(target));
-      // Node.js 20 then prints the warnings of later versions.
+      // Node.js then prints the warnings of later versions.
       const options = { reject: false, env: { ...env, NODE_PENDING_DEPRECATION: '1' }, cwd: dir };
       const { stdout, stderr } = await execa(launcher, ['assess', '--kubeconfig', 'kubeconfig', '-o', 'json'], options);
       expect(stderr).not.toContain('Warning');
@@ -276,7 +276,7 @@ describe('the bundled CLI', () => {
     mkdirSync(code, { recursive: true });
     const numbers = Array.from({ length: 30 }, (_, at) => at);
     for (const at of numbers)
-      for (const name of [`notes-${at}`, `${at}-9-1.5-v20.19.0-3-status`]) writeFileSync(join(code, name), '');
+      for (const name of [`notes-${at}`, `${at}-9-1.5-v26.0.0-3-status`]) writeFileSync(join(code, name), '');
     await execa(launcher, ['--version'], { env: { QUORATE_CACHE_DIR: join(dir, 'home') } });
     const left = readdirSync(code);
     expect([left.filter((name) => name.startsWith('notes')).length, left.length]).toEqual([30, 54]);

@@ -108,8 +108,8 @@ describe('global options', () => {
 
 describe('an old Node.js', () => {
   it('is refused with the version that is needed', () => {
-    for (const version of ['v18.20.8', 'v20.9.0'])
-      expect(() => requireNode(version)).toThrow(`quorate needs Node.js 20.19 or newer; this is ${version}`);
-    for (const version of ['v20.19.0', 'v22.1.0', 'v100.0.0']) requireNode(version);
+    for (const version of ['v18.20.8', 'v25.9.0'])
+      expect(() => requireNode(version)).toThrow(`quorate needs Node.js 26 or newer; this is ${version}`);
+    for (const version of ['v26.0.0', 'v27.1.0', 'v100.0.0']) requireNode(version);
   });
 });

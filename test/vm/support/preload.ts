@@ -1,6 +1,6 @@
 // What is on a disk before a test: a clone, a cache, images. Emulation is too slow to make them in the VM.
 
-import { mkdir } from 'node:fs/promises';
+import { copyFile, mkdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { execa } from 'execa';
 import { type ArtifactRequirements, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
@@ -37,6 +37,7 @@ export function addImagesOf(cluster: ClusterName): (root: string) => Promise<voi
 
 export async function addCloneAndCache(root: string): Promise<void> {
   await addClone(join(root, CLONE));
+  await copyFile(process.execPath, join(root, 'usr/local/bin/node'));
   const ctx = silentContext();
   const cache = join(root, CACHE);
   const demo = demoSpec({ single: true });

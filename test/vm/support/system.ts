@@ -59,7 +59,7 @@ export function stockTree(): Promise<string> {
 /** The same after the README's `apt install` and `make setup`: a VM reaches no mirror. */
 export async function laptopTree(): Promise<string> {
   const setup = await readFile(SETUP_HOST, 'utf8');
-  return treeWith('laptop', await stockTree(), `${install('git make nodejs npm')}\n${setup}`);
+  return treeWith('laptop', await stockTree(), `${install('git make libatomic1')}\n${setup}`);
 }
 
 /** The laptop of somebody who also runs Docker. Docker loads br_netfilter for some of its settings. */

@@ -6,6 +6,7 @@ import { silentContext } from '../../../../src/core/context.ts';
 import { useFileDirectory } from '../../../helpers/system/directory.ts';
 
 const root = useFileDirectory();
+const isLinux = process.platform === 'linux';
 
 it('quorate is in bundles as npm installs it, with Node.js and the libraries that it holds', async () => {
   const LICENCES =
@@ -42,11 +43,12 @@ it('quorate is in bundles as npm installs it, with Node.js and the libraries tha
     'quorate/dist/package/quorate.js',
     'quorate/docs/guides/downloads.md',
     'quorate/docs/images/page.png',
+    ...(isLinux ? ['quorate/lib/libatomic.so.1'] : []),
     'quorate/package.json',
     'quorate/quorate',
     'quorate/schema/cluster.schema.json',
   ]);
-  expect(own.components.map(({ name }) => name)).toEqual(['quorate', 'node']);
+  expect(own.components.map(({ name }) => name)).toEqual(['quorate', 'node', ...(isLinux ? ['libatomic'] : [])]);
   expect(own.components[0]?.parts).toMatchObject([
     { name: '@scope/lib', version: '1.2.3', licence: 'MIT', purl: 'pkg:npm/%40scope/lib@1.2.3' },
     { name: 'other', version: '4.0.0', licence: 'ISC' },

@@ -1,6 +1,6 @@
 // What the launcher and `make up` say on a host that cannot run them.
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { useDirectory } from '../../../helpers/system/directory.ts';
@@ -17,16 +17,27 @@ function run(...argv: string[]) {
 it.each([
   ['v12.22.9', true],
   ['v18.19.1', true],
-  ['v20.9.0', true],
-  ['v20.18.3', true],
-  ['v20.19.0', false],
-  ['v24.1.0', false],
+  ['v20.19.0', true],
+  ['v25.9.0', true],
+  ['v26.0.0', false],
+  ['v100.1.0', false],
 ])('the launcher knows whether Node.js %s is too old: %s', (version, isOld) => {
   writeFileSync(join(dir, 'node'), `#!/bin/sh\necho ${version}\n`, { mode: 0o755 });
   copyFileSync(join(ROOT, 'quorate'), join(dir, 'quorate'));
   const { said } = run(join(dir, 'quorate'), 'init');
-  expect(said.includes(`Node.js 20.19 or newer is needed, and this is ${version}.`)).toBe(isOld);
+  expect(said.includes(`Node.js 26 or newer is needed, and this is ${version}.`)).toBe(isOld);
   expect(said.includes('was not built')).toBe(!isOld);
+});
+
+it("the launcher uses a bundle's libatomic where the host has none, and otherwise names the package", () => {
+  const missing = 'echo "node: error while loading shared libraries: libatomic.so.1" >&2; exit 127';
+  const node = `#!/bin/sh\n[ -f "\${LD_LIBRARY_PATH%%:*}/copy" ] || { ${missing}; }\necho v26.0.0\n`;
+  writeFileSync(join(dir, 'node'), node, { mode: 0o755 });
+  copyFileSync(join(ROOT, 'quorate'), join(dir, 'quorate'));
+  expect(run(join(dir, 'quorate'))).toEqual({ status: 3, said: expect.stringContaining('apt install libatomic1') });
+  mkdirSync(join(dir, 'lib'));
+  writeFileSync(join(dir, 'lib/copy'), '');
+  expect(run(join(dir, 'quorate')).said).toContain('was not built');
 });
 
 it('make up refuses Ubuntu before it installs anything, and names the way', () => {
