@@ -72,13 +72,12 @@ const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
 
 // What each suite proves: docs/development/testing.md. `unit` needs neither root nor network, `browser` only Chromium.
 export default defineConfig({
+  plugins: [filesAsText],
   test: {
     sequence: { sequencer: ByPath },
-    // Otherwise each project of each run compiles src/ again. The key is a file's content.
-    experimental: { fsModuleCache: true },
     // The default leaves one core free; on two that is half of them.
     maxWorkers: '100%',
-    // Projects do not inherit plugins. Without `css`, style sheets are empty.
-    projects: PROJECTS.map((test) => ({ test: { ...test, css: true }, plugins: [filesAsText] })),
+    // Without `css`, style sheets are empty.
+    projects: PROJECTS.map((test) => ({ test: { ...test, css: true } })),
   },
 });

@@ -5,11 +5,11 @@ export const FOR_NODE = {
   bundle: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   sourcemap: true,
   logLevel: 'warning',
-  // tuf-js imports npm's HTTP client, and quorate gives it another.
-  alias: { 'make-fetch-happen': 'node:http' },
+  // The Kubernetes library imports a second YAML parser for kuberc files, which quorate does not read.
+  alias: { 'js-yaml': 'node:util' },
   // Scripts for machines and styles of reports, imported as text.
   loader: { '.sh': 'text', '.awk': 'text', '.pl': 'text', '.lua': 'text', '.css': 'text' },
   // Some dependencies are CommonJS and call require, which ES modules lack.

@@ -9,7 +9,7 @@ const { outputFiles } = await build({
   bundle: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   write: false,
 });
 const code = Buffer.from(outputFiles[0].contents).toString('base64');

@@ -10,8 +10,8 @@ import {
   isStringLiteral,
   type Node,
   type ObjectLiteralExpression,
-} from 'typescript/unstable/ast';
-import { API, type Checker, SignatureKind, type Type, TypeFlags } from 'typescript/unstable/sync';
+} from 'typescript/ast';
+import { API, type Checker, SignatureKind, type Type, TypeFlags } from 'typescript/sync';
 import type { Entry } from './list.ts';
 
 const RESULT = /\bResult\b/;
@@ -27,7 +27,7 @@ export function jsonFields(root: string): readonly Entry[] {
   // In a bundle, TypeScript cannot find its own binary.
   const api = new API({ cwd: root, tsserverPath: join(root, 'node_modules/.bin/tsc') });
   try {
-    const [project] = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects();
     if (project === undefined) throw new Error(`TypeScript found no project in ${root}`);
     const { program, checker } = project;
     return program

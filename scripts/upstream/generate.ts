@@ -41,7 +41,7 @@ const releases = minors.map((minor) => {
 /** `int`, or with the minors that have it where not all do: `int 35-`, `text 34-35, int 36-37`. */
 function history(states: readonly (string | undefined)[]): string {
   const parts: string[] = [];
-  for (let from = 0; from < states.length; ) {
+  for (let from = 0; from < states.length;) {
     let to = from;
     while (to + 1 < states.length && states[to + 1] === states[from]) to += 1;
     const isWhole = from === 0 && to === states.length - 1;

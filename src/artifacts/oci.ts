@@ -245,7 +245,7 @@ interface Span {
 }
 
 async function* spansOf(file: FileHandle): AsyncGenerator<Span> {
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const header = await readAt(file, position, BLOCK);
     const name = header.toString('latin1', 0, 100).replace(/\0.*$/s, '');
     if (name === '') return;

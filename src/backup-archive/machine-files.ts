@@ -124,7 +124,7 @@ const MAX_LINKS = 40;
 export function savedFile({ files }: Pick<SavedMachine, 'files'>, path: string | undefined): SavedFile | undefined {
   let at: string[] = [];
   const rest = (path ?? '').split('/');
-  for (let links = 0; rest.length > 0 && links < MAX_LINKS; ) {
+  for (let links = 0; rest.length > 0 && links < MAX_LINKS;) {
     const part = rest.shift() ?? '';
     if (part === '..') at.pop();
     if (part === '' || part === '.' || part === '..') continue;

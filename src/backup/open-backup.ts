@@ -18,8 +18,7 @@ import { etcdutlFor, isFromKubeadm } from './programs.ts';
 
 /** A backup of the store, or a file on this host. */
 export type FoundBackup =
-  | StoredArchive
-  | { readonly name: string; readonly path: string; readonly label: ArchiveLabel | undefined };
+  StoredArchive | { readonly name: string; readonly path: string; readonly label: ArchiveLabel | undefined };
 
 /** `wanted` is a file, a name as `backup list` shows it, or latest. Throws ARCHIVE_NOT_FOUND. */
 export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Promise<FoundBackup> {

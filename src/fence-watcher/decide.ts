@@ -135,10 +135,7 @@ export type Action = Fence | { readonly action: 'reboot' | 'start' | 'unfence' |
 
 /** check: decide again with evidence. */
 export type Decision =
-  | Action
-  | Refusal
-  | { readonly action: 'wait' }
-  | { readonly action: 'check'; readonly isBrief?: boolean };
+  Action | Refusal | { readonly action: 'wait' } | { readonly action: 'check'; readonly isBrief?: boolean };
 
 export function isAction(decision: Decision): decision is Action {
   return !['wait', 'check', 'refuse'].includes(decision.action);

@@ -1,13 +1,6 @@
 // Issues certificates as kubeadm does (cmd/kubeadm/app/util/pkiutil/pki_helpers.go: NewSelfSignedCACert,
 // NewSignedCert).
-import {
-  createPrivateKey,
-  createPublicKey,
-  generateKeyPair,
-  type KeyObject,
-  randomBytes,
-  webcrypto,
-} from 'node:crypto';
+import { createPrivateKey, createPublicKey, generateKeyPair, type KeyObject, randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
 import type { Extension, Name, X509CertificateCreateWithKeyParams } from '@peculiar/x509';
@@ -108,7 +101,7 @@ export async function certificateRequest(
   const x509 = await import('./x509.ts');
   const signingKey = await importSigningKey(privateKey);
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256' };
-  const publicKey = await webcrypto.subtle.importKey('spki', publicKeyDer(privateKey), algorithm, true, ['verify']);
+  const publicKey = await crypto.subtle.importKey('spki', publicKeyDer(privateKey), algorithm, true, ['verify']);
   const request = await x509.Pkcs10CertificateRequestGenerator.create(
     {
       name: nameOf(x509, commonName, organizations),
@@ -190,16 +183,16 @@ function publicKeyDer(privateKeyPem: string): Uint8Array<ArrayBuffer> {
 }
 
 /** kubeadm's CAs have RSA keys by default, so those work too. Throws PKI_INVALID for other kinds. */
-export async function importSigningKey(privateKeyPem: string): Promise<webcrypto.CryptoKey> {
+export async function importSigningKey(privateKeyPem: string): Promise<CryptoKey> {
   const key = createPrivateKey(privateKeyPem);
   const der = key.export({ type: 'pkcs8', format: 'der' });
-  return webcrypto.subtle.importKey('pkcs8', der, signingAlgorithm(key), false, ['sign']);
+  return crypto.subtle.importKey('pkcs8', der, signingAlgorithm(key), false, ['sign']);
 }
 
 /** OpenSSL's names for the curves that WebCrypto supports. */
 export const CURVES: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' };
 
-function signingAlgorithm(key: KeyObject): webcrypto.EcKeyImportParams | webcrypto.RsaHashedImportParams {
+function signingAlgorithm(key: KeyObject): EcKeyImportParams | RsaHashedImportParams {
   const curve = CURVES[key.asymmetricKeyDetails?.namedCurve ?? ''];
   if (curve !== undefined) return { name: 'ECDSA', namedCurve: curve };
   if (key.asymmetricKeyType === 'rsa') return { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };

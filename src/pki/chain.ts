@@ -31,7 +31,7 @@ export function chainOf(ca: string, bundle = ''): readonly string[] {
   const readable = (pem: string) => certificatesIn(pem).filter((one) => tryParseCertificate(one) !== undefined);
   const pool = latestFirst(readable(bundle));
   const chain = readable(ca).slice(0, 1);
-  for (let last = chain[0]; last !== undefined && !isSelfSigned(last); ) {
+  for (let last = chain[0]; last !== undefined && !isSelfSigned(last);) {
     const child = parseCertificate(last);
     const issuers = pool.filter((one) => !chain.includes(one) && hasSigned(parseCertificate(one), child));
     // A root may also be cross-signed by a CA that is not in the bundle.

@@ -1,6 +1,5 @@
 // What quorate uses of @peculiar/x509. Load this with `await import('./x509.ts')`: it costs a tenth of a second, and
-// most commands never issue a certificate. The names are listed because bundlers see no names in a dynamic import of
-// CommonJS.
+// most commands never issue a certificate. The names are listed so that the bundle leaves out the rest.
 import './reflect-metadata.ts';
 
 export { AsnConvert } from '@peculiar/asn1-schema';

@@ -9,12 +9,7 @@ import { KUBERNETES_DIR } from '../pki/names.ts';
 import script from './security.sh';
 
 export type ProgramName =
-  | 'etcd'
-  | 'kube-apiserver'
-  | 'kube-controller-manager'
-  | 'kube-scheduler'
-  | 'kubelet'
-  | 'kube-proxy';
+  'etcd' | 'kube-apiserver' | 'kube-controller-manager' | 'kube-scheduler' | 'kubelet' | 'kube-proxy';
 
 export interface FileFacts {
   readonly path: string;

@@ -105,7 +105,7 @@ describe('L: one control plane and two workers, at v1.32', () => {
     try {
       const first = start([...UPGRADE, '-f', cluster.file], cluster.env);
       const isGone = async () => (await hosts.run('cp1', 'pgrep -x etcd || true')) === '';
-      await until('etcd has stopped', async () => first.exitCode ?? (await isGone()));
+      await until('etcd has stopped', async () => first.nodeChildProcess.exitCode ?? (await isGone()));
       first.kill('SIGKILL');
       const { signal, all } = await first;
       expect(signal, all).toBe('SIGKILL');

@@ -84,7 +84,10 @@ describe('E: FQDNs, an endpoint in /etc/hosts, OIDC flags and patches', () => {
     const args = ['upgrade', '--to', NEW, '--yes'];
     const first = start([...args, '-f', cluster.file], cluster.env);
     const kubeadm = "pgrep -f '[k]ubeadm upgrade apply' || true";
-    await until('kubeadm upgrades cp1', async () => first.exitCode ?? ((await hosts.run('cp1', kubeadm)) || undefined));
+    await until(
+      'kubeadm upgrades cp1',
+      async () => first.nodeChildProcess.exitCode ?? ((await hosts.run('cp1', kubeadm)) || undefined),
+    );
     first.kill('SIGKILL');
     const { signal, all } = await first;
     expect(signal, all).toBe('SIGKILL');

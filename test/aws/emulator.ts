@@ -52,9 +52,10 @@ export async function startEmulator(): Promise<Emulator> {
   const { pid = 0 } = moto;
   await until('moto listens', async () => {
     const log = await readFile(join(directory, 'moto.log'), 'utf8').catch(() => '');
-    return moto.exitCode !== null || log.includes('Running on');
+    return moto.nodeChildProcess.exitCode !== null || log.includes('Running on');
   });
-  if (moto.exitCode !== null) throw new Error(`moto has exited, see ${directory}/moto.log: ${(await moto).stderr}`);
+  if (moto.nodeChildProcess.exitCode !== null)
+    throw new Error(`moto has exited, see ${directory}/moto.log: ${(await moto).stderr}`);
   if ((await readlink(`/proc/${pid}/ns/net`)) === (await readlink('/proc/self/ns/net')))
     throw new Error('moto has no network namespace of its own');
 

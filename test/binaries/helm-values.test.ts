@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDocuments } from '../../src/charts/objects.ts';
 import { writeYaml } from '../../src/core/formats/yaml.ts';
@@ -16,9 +16,8 @@ const HELM = await helmPath();
 
 const piece = fc.constantFrom(...'0 0 1 7 8 9 10 _ . e E - + x X o O b B f :3'.split(' '));
 const generated = fc.array(piece, { minLength: 1, maxLength: 6 }).map((pieces) => pieces.join(''));
-const SCALARS = [...new Set([...DIFFERENT, ...SAME, ...fc.sample(generated, { seed: 128, numRuns: 3000 })])].filter(
-  (text) => text !== '-',
-);
+const samples = await fc.sample(generated, { seed: 128, numRuns: 3000 });
+const SCALARS = [...new Set([...DIFFERENT, ...SAME, ...samples])].filter((text) => text !== '-');
 
 const MERGES = [
   '{ x: 2, <<: { x: 1 } }',

@@ -21,7 +21,8 @@ async function up(...changes: Differences[]): Promise<CliResult> {
 async function upUntilLogged(machine: string, error: string, ...changes: Differences[]): Promise<void> {
   const run = start(upWith(...changes));
   const search = `{ journalctl -u kubelet -o cat; cat /var/log/pods/*/*/*.log; } | grep -q '${error}'`;
-  const isLogged = async () => run.exitCode !== null || (await onMachine(machine, search)).exitCode === 0;
+  const isLogged = async () =>
+    run.nodeChildProcess.exitCode !== null || (await onMachine(machine, search)).exitCode === 0;
   await until(`${machine} logs ${error}`, isLogged, { everyMs: 5_000 }).finally(() => run.kill('SIGINT'));
   const { all, exitCode } = await run;
   process.stdout.write(`${all}\n`);

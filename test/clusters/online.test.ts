@@ -62,7 +62,7 @@ const weekly = (step: string) =>
   inside(['sh', 'scripts/ci/upstream.sh', step, NAME, launcher, '-f', FILE], { REPORTS: dir });
 
 async function ready(process: ResultPromise): Promise<void> {
-  await Promise.race([once(process.stdout ?? process, 'data'), process]);
+  await Promise.race([once(process.stdout ?? process.nodeChildProcess, 'data'), process]);
 }
 
 async function stop(process: ResultPromise | undefined): Promise<void> {

@@ -69,7 +69,10 @@ it('leaves no backup on a worker, nor on a control plane after a kill', async ()
   const rehearse = ['backup', 'rehearse', '-f', FILE, '--on'];
   expect((await quorate([...rehearse, 'w1'], { env })).stderr).toContain('w1 is not a control plane');
   const killed = start([...rehearse, 'cp1'], env);
-  await until('its etcd runs', async () => killed.exitCode ?? /copy-etcd$/m.exec(await rehearsalTraces())?.[0]);
+  await until(
+    'its etcd runs',
+    async () => killed.nodeChildProcess.exitCode ?? /copy-etcd$/m.exec(await rehearsalTraces())?.[0],
+  );
   killed.kill('SIGKILL');
   expect((await killed).signal).toBe('SIGKILL');
   await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '');

@@ -11,7 +11,7 @@ import { until } from '../support/wait.ts';
 /** Reads until so many bytes have come. */
 async function take(stream: Duplex, bytes: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  for (let length = 0; length < bytes; ) {
+  for (let length = 0; length < bytes;) {
     const chunk = (stream.read() as Buffer | null) ?? undefined;
     if (chunk === undefined) await once(stream, 'readable');
     else {

@@ -2,7 +2,7 @@
 // All cases run side by side, for eleven minutes.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { Duplex } from 'node:stream';
+import { Duplex, Readable, Writable } from 'node:stream';
 import { execa } from 'execa';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
@@ -177,7 +177,7 @@ it.concurrent.each([
     const args = ['--net', '--mount', 'sh', '-ec', NODE, settings.join(' '), ...argv];
     const child = spawn('unshare', args, { stdio: ['pipe', 'pipe', 'inherit'] });
     pid = child.pid ?? 0;
-    return Duplex.from({ readable: child.stdout, writable: child.stdin });
+    return Duplex.fromWeb({ readable: Readable.toWeb(child.stdout), writable: Writable.toWeb(child.stdin) });
   };
   const watch = { name: 'db', namespace: 'shop', service: 'db', address: '192.0.2.1', portNumber: 80 };
   const fleet = { machine: () => ({ open }) } as unknown as Fleet;

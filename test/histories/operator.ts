@@ -68,7 +68,7 @@ export async function show(cluster: Cluster, { title, command }: Situation): Pro
 /** Runs the first advice until there is none. A command that changes the cluster must not be refused. */
 export async function followAdvice(cluster: Cluster): Promise<void> {
   let deadline = Date.now() + DEADLINE_MS;
-  for (let commands = 0; ; ) {
+  for (let commands = 0; ;) {
     const { situations, problems, undecided } = await diagnose(cluster);
     const [first] = situations;
     if (first === undefined && problems.length === 0 && undecided === undefined) return;

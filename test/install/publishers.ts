@@ -62,7 +62,7 @@ function registry(state: Published): Hono {
   const app = new Hono();
   app.get('/quorate', (c) => (state.npm ? c.json({ ...state.npm, _attachments: undefined }) : c.notFound()));
   app.put('/quorate', async (c) => {
-    const sent = await c.req.json();
+    const sent = await c.req.json<NonNullable<Published['npm']>>();
     if (Object.keys(sent.versions).some((version) => state.npm?.versions[version])) return c.json({}, 403);
     state.npm = sent;
     return c.json({}, 201);

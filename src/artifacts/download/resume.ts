@@ -65,7 +65,7 @@ export async function downloadResumable(
   partial: string,
   options: DownloadOptions = {},
 ): Promise<void> {
-  for (let barren = 0; ; ) {
+  for (let barren = 0; ;) {
     const before = await sizeOf(partial);
     try {
       if (await continueDownload(ctx, network, url, partial, options)) return;

@@ -1,11 +1,11 @@
 // Detached OpenPGP signatures of version 4 (RFC 9580, 5.2.3) by pinned RSA and Ed25519 keys.
-import { createHash, createPublicKey, type JsonWebKey, verify } from 'node:crypto';
+import { createHash, createPublicKey, verify, type webcrypto } from 'node:crypto';
 
 export interface OpenPgpKey {
   readonly owner: string;
   /** Of the key or subkey that signs, as gpg shows it. */
   readonly fingerprint: string;
-  readonly jwk: JsonWebKey;
+  readonly jwk: webcrypto.JsonWebKey;
 }
 
 interface Signature {
@@ -33,7 +33,7 @@ export function verifyOpenPgp(content: Buffer, armored: string, keys: readonly O
   );
 }
 
-function isSignedBy(signed: Buffer, { hash, numbers }: Signature, jwk: JsonWebKey): boolean {
+function isSignedBy(signed: Buffer, { hash, numbers }: Signature, jwk: webcrypto.JsonWebKey): boolean {
   const key = createPublicKey({ key: jwk, format: 'jwk' });
   const rsaBits = key.asymmetricKeyDetails?.modulusLength;
   if (rsaBits !== undefined) return verify(hash, signed, key, padded(numbers, Math.ceil(rsaBits / 8)));
@@ -80,7 +80,7 @@ function parseSignature(body: Buffer): Signature {
   end.writeUInt32BE(hashedEnd, 2);
   const numbers: Buffer[] = [];
   // Skips the two-byte digest prefix, which proves nothing.
-  for (let at = unhashedEnd + 2; at < body.length && numbers.length < 2; ) {
+  for (let at = unhashedEnd + 2; at < body.length && numbers.length < 2;) {
     const next = at + 2 + Math.ceil(body.readUInt16BE(at) / 8);
     numbers.push(body.subarray(at + 2, next));
     at = next;

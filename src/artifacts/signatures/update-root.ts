@@ -2,7 +2,6 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
 import { TrustedRoot } from '@sigstore/protobuf-specs';
 import { BaseFetcher, Updater } from 'tuf-js';
 import { DownloadHTTPError } from 'tuf-js/dist/error.js';
@@ -53,6 +52,6 @@ class NetworkFetcher extends BaseFetcher {
   override async fetch(url: string): ReturnType<BaseFetcher['fetch']> {
     const { status, body } = await readSmallResponse(this.ctx, this.network, url);
     if (status !== 200) throw new DownloadHTTPError(`${url} returned HTTP ${status}`, status);
-    return Readable.from([body]);
+    return new Blob([new Uint8Array(body)]).stream();
   }
 }

@@ -28,7 +28,7 @@ const OTHER_PACKERS = /^(504b0304|425a683|fd377a58|28b52ffd)/;
 export async function peek(bytes: Bytes): Promise<{ readonly head: Buffer; readonly all: Bytes }> {
   const iterator = bytes[Symbol.asyncIterator]();
   const first: Buffer[] = [];
-  for (let size = 0; size < HEAD_BYTES; ) {
+  for (let size = 0; size < HEAD_BYTES;) {
     const { done, value } = await iterator.next();
     if (done) break;
     size += first[first.push(Buffer.from(value)) - 1]?.length ?? 0;

@@ -34,7 +34,7 @@ export class JsonStream {
   }
 
   *push(chunk: Buffer): Generator<Piece> {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#depth === 0) at = this.#skipText(chunk, at);
       if (at === chunk.length) return;
       const bracket = this.#nextBracket(chunk, at);
@@ -101,7 +101,7 @@ export class JsonStream {
 
   /** Up to the start of the next value. */
   #skipText(chunk: Buffer, from: number): number {
-    for (let at = from; at < chunk.length; ) {
+    for (let at = from; at < chunk.length;) {
       const byte = chunk[at] ?? 0;
       if (this.#line === undefined && byte <= SPACE) at++;
       else if (this.#line === undefined && !this.#isInLog && (byte === OPEN_OBJECT || byte === OPEN_ARRAY)) return at;

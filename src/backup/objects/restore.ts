@@ -27,15 +27,7 @@ import { withDifferences } from './verify.ts';
 import { writeObjects } from './write.ts';
 
 type Reported =
-  | 'action'
-  | 'fields'
-  | 'differs'
-  | 'data'
-  | 'note'
-  | 'isWarning'
-  | 'lostAddress'
-  | 'irreversible'
-  | 'error';
+  'action' | 'fields' | 'differs' | 'data' | 'note' | 'isWarning' | 'lostAddress' | 'irreversible' | 'error';
 
 export interface ObjectResult extends Pick<PlannedObject, Reported> {
   readonly kind: string;

@@ -94,16 +94,7 @@ export function explanationsOf(finding: Finding): readonly Explanation[] {
 }
 
 type Internal =
-  | 'detail'
-  | 'breaks'
-  | 'subject'
-  | 'needsApi'
-  | 'covers'
-  | 'stage'
-  | 'on'
-  | 'isContained'
-  | 'isLocal'
-  | 'isEvidence';
+  'detail' | 'breaks' | 'subject' | 'needsApi' | 'covers' | 'stage' | 'on' | 'isContained' | 'isLocal' | 'isEvidence';
 
 /** A situation as JSON has it. */
 export interface PublishedSituation extends Omit<Situation, Internal> {

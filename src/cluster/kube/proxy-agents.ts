@@ -1,3 +1,3 @@
-// Loaded on demand. In the bundle, a dynamic import of a CommonJS package itself would have no named exports.
+// Loaded on demand. In the bundle, a dynamic import of hpagent itself, which is CommonJS, would have no named exports.
 export { HttpProxyAgent, HttpsProxyAgent } from 'hpagent';
 export { SocksProxyAgent } from 'socks-proxy-agent';

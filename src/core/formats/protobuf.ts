@@ -13,7 +13,7 @@ interface Field {
 /** Throws for bytes that are not a message. */
 function fieldsOf(message: Buffer): readonly Field[] {
   const fields: Field[] = [];
-  for (const reader = protobuf.Reader.create(message); reader.pos < reader.len; ) {
+  for (const reader = protobuf.Reader.create(message); reader.pos < reader.len;) {
     const [start, tag] = [reader.pos, reader.uint32()];
     reader.skipType(tag & 7);
     fields.push({ number: tag >>> 3, type: tag & 7, encoded: message.subarray(start, reader.pos) });

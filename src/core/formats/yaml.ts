@@ -53,7 +53,7 @@ export function writeYaml(value: unknown, { sortKeys = false, flow = false, flow
 /** Removes trailing document markers that no document follows, and the comments after them. */
 export function stripTrailingDocumentMarker(yaml: string): string {
   let end = yaml.length;
-  for (let lineEnd = end; lineEnd > 0; ) {
+  for (let lineEnd = end; lineEnd > 0;) {
     const start = yaml.lastIndexOf('\n', lineEnd - 1) + 1;
     const line = yaml.slice(start, lineEnd).trimEnd();
     if (start > 0 && /^---(?:\s+#|$)/.test(line)) end = start;

@@ -161,7 +161,7 @@ function bodyOf(head: string, rest: Buffer, status: number, hasEnded: boolean): 
 /** RFC 9112, 7.1 */
 function unchunk(bytes: Buffer): string | undefined {
   const chunks: Buffer[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const lineEnd = bytes.indexOf('\r\n', at);
     if (lineEnd < 0) return undefined;
     const size = Number.parseInt(bytes.toString('latin1', at, lineEnd), 16);

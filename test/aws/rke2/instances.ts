@@ -65,7 +65,7 @@ function filesOf(name: string, { address, userData }: Instance, endpoint: string
 }
 
 export class Instances {
-  private readonly running = new Map<string, { readonly exitCode: number | null } & PromiseLike<unknown>>();
+  private readonly running = new Map<string, PromiseLike<unknown>>();
   private readonly network: Network;
   private readonly endpoint: string;
 
@@ -106,8 +106,8 @@ export class Instances {
     ];
     const child = execa('nsenter', argv, { reject: false, stdin: 'ignore', all: true });
     this.running.set(name, child);
-    await until(`${name} has booted`, async () => (child.exitCode === null ? this.initOf(name) : 0));
-    if (child.exitCode !== null) throw new Error(`${name} does not boot: ${(await child).all}`);
+    await until(`${name} has booted`, async () => (child.nodeChildProcess.exitCode === null ? this.initOf(name) : 0));
+    if (child.nodeChildProcess.exitCode !== null) throw new Error(`${name} does not boot: ${(await child).all}`);
   }
 
   private async writeRootDisk(name: string, instance: Instance): Promise<void> {

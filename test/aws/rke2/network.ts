@@ -114,8 +114,8 @@ export async function openNetwork(aws: Emulator, servers: readonly string[]): Pr
   ];
   const haproxy = execa('nsenter', argv, { reject: false, stdin: 'ignore' });
   const admin = (command: string) => text(connect(join(shared, 'admin')).end(`${command}\n`));
-  await until('HAProxy listens', async () => (haproxy.exitCode === null ? admin('show info') : ''));
-  if (haproxy.exitCode !== null) throw new Error(`HAProxy has exited: ${(await haproxy).stderr}`);
+  await until('HAProxy listens', async () => (haproxy.nodeChildProcess.exitCode === null ? admin('show info') : ''));
+  if (haproxy.nodeChildProcess.exitCode !== null) throw new Error(`HAProxy has exited: ${(await haproxy).stderr}`);
   const set = async (backend: string, names: readonly string[], isOn: boolean) => {
     for (const name of names) {
       const complaint = (await admin(`set server ${backend}/${name} state ${isOn ? 'ready' : 'maint'}`)).trim();

@@ -19,8 +19,7 @@ export interface ApiRequest {
 
 /** What the server answers; undefined is a 404. */
 export type ApiAnswer =
-  | { readonly status?: number; readonly body: unknown; readonly headers?: Readonly<Record<string, string>> }
-  | undefined;
+  { readonly status?: number; readonly body: unknown; readonly headers?: Readonly<Record<string, string>> } | undefined;
 
 /** The server closes the connection without a response. Not for directTransport. */
 export const HANG_UP: ApiAnswer = { body: undefined };

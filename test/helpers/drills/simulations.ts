@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Simulation } from './simulate.ts';
 
 /** Simulations from calm to wild: some hundred operations at most. */

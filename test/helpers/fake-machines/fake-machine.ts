@@ -41,15 +41,7 @@ export interface FakeRule {
 
 /** An operation that can be made to fail. */
 export type FakeOperation =
-  | 'exec'
-  | 'writeFiles'
-  | 'readFile'
-  | 'upload'
-  | 'create'
-  | 'start'
-  | 'stop'
-  | 'kill'
-  | 'destroy';
+  'exec' | 'writeFiles' | 'readFile' | 'upload' | 'create' | 'start' | 'stop' | 'kill' | 'destroy';
 
 /** A failure that a test orders: the operation throws `code` instead of doing anything. */
 export interface FakeFailure {

@@ -26,7 +26,7 @@ function changedLines(before: readonly string[], after: readonly string[]): read
   const common = commonLengths(before, after);
   const lines: string[] = [];
   let heading: string | undefined;
-  for (let i = 0, j = 0; i < before.length || j < after.length; ) {
+  for (let i = 0, j = 0; i < before.length || j < after.length;) {
     if (before[i] === after[j]) {
       i += 1;
       j += 1;

@@ -41,7 +41,7 @@ export async function killOperator(
   });
   const state = await until(`the fault of ${scenario} is ${phase}`, async () => {
     if (said.includes(`${phase}:`)) return phase;
-    return operator.exitCode === null ? undefined : 'ended';
+    return operator.nodeChildProcess.exitCode === null ? undefined : 'ended';
   });
   if (state === 'ended') throw new Error(said);
   if (phase === 'injecting') await sleep(1_000);

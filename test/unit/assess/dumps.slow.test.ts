@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { execa } from 'execa';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { documentsIn } from '../../../src/assess/collect/documents.ts';
 import { readRecording } from '../../../src/assess/collect/files.ts';
@@ -108,7 +108,7 @@ describe('dumps', () => {
       const values = chunks.flatMap((chunk) => [...stream.push(chunk)]).map(({ text }) => JSON.parse(text));
       expect(values).toEqual([...JSON.parse(JSON.stringify(all)), { a: [{ items: [] }], items: [], b: '"]}' }]);
     };
-    fc.assert(fc.property(items, fc.integer({ min: 1, max: 40 }), check), { seed: 60, numRuns: 200 });
+    await fc.assert(fc.property(items, fc.integer({ min: 1, max: 40 }), check), { seed: 60, numRuns: 200 });
     const edited = documentsIn(Readable.from([Buffer.from('{"items": [{"a": 1,},]}')]), () => true);
     expect((await edited.next()).value).toMatchObject({ value: { a: 1 } });
   });

@@ -1,6 +1,6 @@
 // One fault never hides another: `diagnose` explains or prints every problem.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { renderDiagnosis } from '../../../src/cli/screens/diagnosis.ts';
 import { evaluate, findProblems } from '../../../src/cluster/findings/condition.ts';
@@ -46,7 +46,7 @@ it.each(Object.entries(WITH_RULE))('a situation explains all problems of: %s', (
   expect(diagnose(seen).unexplained).toEqual([]);
 });
 
-it('of two faults on two machines, every problem is explained or printed', () => {
+it('of two faults on two machines, every problem is explained or printed', async () => {
   const all = { ...WITH_RULE, ...WITHOUT_RULE };
   const kinds = fc.constantFrom(...(Object.keys(all) as (keyof typeof all)[]));
   const machines = fc.shuffledSubarray(FOLLOWERS, { minLength: 2, maxLength: 2 });
@@ -66,7 +66,7 @@ it('of two faults on two machines, every problem is explained or printed', () =>
       if (kind in WITHOUT_RULE) expect(suspects).toContain(name);
     }
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 it.each([

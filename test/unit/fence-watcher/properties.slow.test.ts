@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AFTER_MS, BOOT_MS, type Box, type Device, type Effect, LIMITS, MINUTE, World } from './world.ts';
 
@@ -152,7 +152,7 @@ async function failAlone(world: World, box: Box, failure: string): Promise<boole
 
 it('breaks no safety rule whatever happens, and in the end fences each node that it safely can', async () => {
   const seen = new Set<string>();
-  const property = fc.asyncProperty(history, async ({ sizes, hasLimits, steps, last }) => {
+  const property = fc.property(history, async ({ sizes, hasLimits, steps, last }) => {
     const world = new World(...sizes);
     const boxAt = (index: number) => world.boxes[index % world.boxes.length] as Box;
     const broken: string[] = [];

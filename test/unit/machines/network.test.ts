@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { natRules } from '../../../src/machines/local/firewall.ts';
 import { hostsFile, networkEnv, reachableResolvers, resolvConf } from '../../../src/machines/local/guest-files.ts';
@@ -14,8 +14,8 @@ describe('names of network interfaces', () => {
     expect(linkName('demo', 'cp1')).toBe('vb-demo-cp1');
   });
 
-  it('fit into 15 characters, whatever the cluster is called', () => {
-    fc.assert(
+  it('fit into 15 characters, whatever the cluster is called', async () => {
+    await fc.assert(
       fc.property(label, label, (cluster, machine) => {
         expect(bridgeName(cluster).length).toBeLessThanOrEqual(15);
         expect(linkName(cluster, machine).length).toBeLessThanOrEqual(15);

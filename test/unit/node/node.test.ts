@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { addonObjects } from '../../../src/node/addons/index.ts';
@@ -150,11 +150,11 @@ describe('labels and taints', () => {
 });
 
 describe('load balancer', () => {
-  it('fits its connections into the limit of open files', () => {
+  it('fits its connections into the limit of open files', async () => {
     // 4 000 worked and 20 000 did not with a limit of 20 000 (MACHINES.md).
     expect(maxConnections(20_000)).toBe(9_900);
     expect(maxConnections(1_048_576)).toBe(10_000);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 500, max: 2_000_000 }), (limit) => {
         expect(2 * maxConnections(limit) + 100).toBeLessThanOrEqual(limit);
         expect(maxConnections(limit)).toBeGreaterThanOrEqual(100);
@@ -182,8 +182,8 @@ describe('load balancer', () => {
     expect(keepalivedConfig(single, machineOf(single, 'cp1'), makeFacts())).not.toContain('unicast');
   });
 
-  it('derives a router id from 1 to 255 that differs between clusters', () => {
-    fc.assert(
+  it('derives a router id from 1 to 255 that differs between clusters', async () => {
+    await fc.assert(
       fc.property(fc.string(), (name) => {
         const id = virtualRouterId(makeSpec({ name }));
         expect(id).toBeGreaterThanOrEqual(1);
@@ -218,9 +218,9 @@ describe('load balancer', () => {
       expect(text).toContain('10.88.0.15');
   });
 
-  it('gives NGINX as many descriptors as its connections take, within the limit', () => {
+  it('gives NGINX as many descriptors as its connections take, within the limit', async () => {
     const balanced = makeSpec({ overrides: { loadBalancer: { type: 'nginx' } } });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 500, max: 2_000_000 }), (nofileHard) => {
         const text = nginxConfig(balanced, makeFacts({ nofileHard }));
         const [descriptors, connections] = ['worker_rlimit_nofile', 'worker_connections'].map((name) =>

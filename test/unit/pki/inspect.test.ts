@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { createCa, type Issuer, loadCa } from '../../../src/pki/certificate.ts';
 import { canonicalSan, daysLeft, daysLeftByPath, inspectCertificate } from '../../../src/pki/inspect.ts';
@@ -24,7 +24,7 @@ const sans = fc.uniqueArray(fc.oneof(fc.domain(), label, fc.ipV4(), fc.ipV6()), 
 describe('a certificate that was issued', () => {
   it('says what was asked for, whatever that was', async () => {
     const groups = fc.uniqueArray(attribute, { maxLength: 3 });
-    const property = fc.asyncProperty(attribute, groups, sans, async (commonName, organizations, names) => {
+    const property = fc.property(attribute, groups, sans, async (commonName, organizations, names) => {
       const { certificate } = await issue({ commonName, organizations, sans: names, usages: ['client'] }, NOW_MS);
       const info = inspectCertificate(certificate);
       expect({ ...info, sans: [...info.sans].sort() }).toMatchObject({

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
@@ -57,8 +57,8 @@ describe('a specification as cluster.yaml', () => {
   );
   const dressed = fc.record({ labels: fc.dictionary(word, value, { maxKeys: 4, noNullPrototype: true }), local });
 
-  it('round-trips for arbitrary values', () => {
-    fc.assert(
+  it('round-trips for arbitrary values', async () => {
+    await fc.assert(
       fc.property(snapshots, fc.array(dressed, { minLength: 4, maxLength: 4 }), (wanted, dresses) => {
         const base = makeSpec({ workers: 1, driver: 'local', overrides: {} });
         const spec: ClusterSpec = {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { demoSpec, renderClusterYaml } from '../../../src/spec/init.ts';
@@ -16,13 +16,13 @@ const prefix = fc.integer({ min: 0, max: 32 });
 const network = fc.tuple(address, prefix).map(([ip, length]) => cidr.cidrOf(ip, length));
 
 describe('cidr', () => {
-  it('formats and parses back', () => {
-    fc.assert(fc.property(address, (ip) => cidr.parseIPv4(cidr.formatIPv4(ip)) === ip));
-    fc.assert(fc.property(network, (net) => cidr.parseCidr(cidr.formatCidr(net))?.first === net.first));
+  it('formats and parses back', async () => {
+    await fc.assert(fc.property(address, (ip) => cidr.parseIPv4(cidr.formatIPv4(ip)) === ip));
+    await fc.assert(fc.property(network, (net) => cidr.parseCidr(cidr.formatCidr(net))?.first === net.first));
   });
 
-  it('a network holds its own addresses, as many as it says', () => {
-    fc.assert(
+  it('a network holds its own addresses, as many as it says', async () => {
+    await fc.assert(
       fc.property(network, (net) => {
         expect(cidr.cidrContains(net, net.address)).toBe(true);
         expect(net.last - net.first + 1).toBe(net.size);
@@ -31,8 +31,8 @@ describe('cidr', () => {
     );
   });
 
-  it('overlap is symmetric, and is containment of one in the other', () => {
-    fc.assert(
+  it('overlap is symmetric, and is containment of one in the other', async () => {
+    await fc.assert(
       fc.property(network, network, (a, b) => {
         const overlap = cidr.cidrsOverlap(a, b);
         expect(cidr.cidrsOverlap(b, a)).toBe(overlap);
@@ -64,8 +64,8 @@ describe('addresses of machines', () => {
   const vip = fc.integer({ min: 2, max: 254 }).map((n) => `10.87.0.${n}`);
   const net = machineNetworkOf('10.87.0.10');
 
-  it('are unique and never the gateway, the virtual IP, the network or the broadcast address', () => {
-    fc.assert(
+  it('are unique and never the gateway, the virtual IP, the network or the broadcast address', async () => {
+    await fc.assert(
       fc.property(fc.array(machine, { maxLength: 40 }), vip, (machines, virtual) => {
         const addresses = assignAddresses(machines, net, virtual);
         expect(new Set(addresses).size).toBe(machines.length);
@@ -75,8 +75,8 @@ describe('addresses of machines', () => {
     );
   });
 
-  it('do not move when machines are added at the end, whatever address those have', () => {
-    fc.assert(
+  it('do not move when machines are added at the end, whatever address those have', async () => {
+    await fc.assert(
       fc.property(
         fc.array(mixed, { maxLength: 20 }),
         fc.array(mixed, { maxLength: 20 }),
@@ -113,8 +113,8 @@ describe('renderClusterYaml', () => {
     kubernetesVersion: fc.constantFrom(...KUBERNETES_VERSIONS),
   });
 
-  it('reads back as what was asked for', () => {
-    fc.assert(
+  it('reads back as what was asked for', async () => {
+    await fc.assert(
       fc.property(options, (wanted) => {
         const { spec, warnings } = parseSpec(renderClusterYaml(wanted), 'cluster.yaml', { unsupported: 'allow' });
         const count = (role: Role) => spec.machines.filter((machine) => machine.role === role).length;
@@ -131,8 +131,8 @@ describe('renderClusterYaml', () => {
     );
   });
 
-  it('writes the addresses that machines would get anyway', () => {
-    fc.assert(
+  it('writes the addresses that machines would get anyway', async () => {
+    await fc.assert(
       fc.property(options, (wanted) => {
         const text = renderClusterYaml({ ...wanted, driver: 'local' });
         expect(parseSpec(text.replace(/ address: [0-9.]+,/g, '')).spec).toEqual(parseSpec(text).spec);
@@ -207,8 +207,8 @@ describe('freeSubnet', () => {
 });
 
 describe('suggestions', () => {
-  it('distance is a metric on equality and order', () => {
-    fc.assert(
+  it('distance is a metric on equality and order', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 12 }), fc.string({ maxLength: 12 }), (a, b) => {
         expect(editDistance(a, a)).toBe(0);
         expect(editDistance(a, b)).toBe(editDistance(b, a));
@@ -226,7 +226,7 @@ describe('suggestions', () => {
 });
 
 describe('parseSpec', () => {
-  it('never throws anything but its report, whatever is typed', () => {
+  it('never throws anything but its report, whatever is typed', async () => {
     const line = fc.oneof(
       fc.constantFrom(...renderClusterYaml().split('\n')),
       fc.string({ maxLength: 20 }),
@@ -242,7 +242,7 @@ describe('parseSpec', () => {
         '<<: {a: 1}',
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line, { maxLength: 40 }), (lines) => {
         try {
           parseSpec(lines.join('\n'));

@@ -33,7 +33,7 @@ function webhooksDown(
     );
   let network: PodWebhook | undefined;
   const blocker = (group: Group) => rejecter(group) ?? (group.spec.hostNetwork ? undefined : network);
-  for (let before = -1; before !== unavailable.length; ) {
+  for (let before = -1; before !== unavailable.length;) {
     before = unavailable.length;
     const needed = networkAndDnsPods(cluster).filter((group) =>
       certain ? !isDns(group) && group.workload.name.name !== 'kube-proxy' : true,

@@ -90,7 +90,7 @@ function rollOut(
   const wanted = Math.max(spreadOver === undefined ? 1 : 2, replicasOf(workload));
   const domains = key === undefined ? [poolOf(group)] : [...poolOf(group).split(key).values()];
   // Each round adds one pod to each domain. With maxSkew 1, a full domain prevents the next round.
-  for (let isComplete = true; isComplete && chosen.length < wanted; ) {
+  for (let isComplete = true; isComplete && chosen.length < wanted;) {
     for (const { nodes } of domains) {
       if (chosen.length === wanted) break;
       const node = nodes.find(isFeasible);

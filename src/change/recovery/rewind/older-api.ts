@@ -100,7 +100,7 @@ export async function* keysBelow(
   const timeoutFlags = consistency === 's' ? [] : [LARGE_REQUEST_FLAG];
   const flags = [`--limit=${PAGE}`, `--consistency=${consistency}`, ...timeoutFlags, '-w', 'json'];
   const end = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
-  for (let from: string | undefined = prefix; from !== undefined; ) {
+  for (let from: string | undefined = prefix; from !== undefined;) {
     const { stdout } = await member.exec(ctx, etcdctl('get', from, end, ...flags), LARGE_REQUEST_OPTIONS);
     const { kvs = [], more }: RangeResponse = parseJson(stdout);
     const page = kvs.map(({ key, value = '' }) => [atob(key), Buffer.from(value, 'base64')] as const);

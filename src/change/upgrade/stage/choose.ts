@@ -17,9 +17,7 @@ import { refuseHeldSkew } from './guard.ts';
 
 /** No names: only the control planes. */
 export type WorkerChoice =
-  | { readonly names: readonly string[] }
-  | { readonly zones: readonly string[] }
-  | { readonly selector: string };
+  { readonly names: readonly string[] } | { readonly zones: readonly string[] } | { readonly selector: string };
 
 export interface ChosenStage {
   /** Of the control planes, and of the workers that are not held. */

@@ -1,5 +1,5 @@
 // What a rolling change does to workloads that have no PodDisruptionBudget.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { awaitApplications } from '../../../../src/change/applications/recovery.ts';
 import { takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
@@ -195,7 +195,7 @@ it('any placement and batch size keeps majorities and last replicas', async () =
   const node = fc.constantFrom(...WORKERS);
   const startMs = fc.integer({ min: 1, max: 20 }).map((seconds) => seconds * 1000);
   const app = fc.record({ nodes: fc.array(node, { minLength: 2, maxLength: 4 }), isStateful: fc.boolean(), startMs });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(app, { maxLength: 3 }),
     fc.integer({ min: 1, max: 3 }),
     async (shapes, maxUnavailable) => {

@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { enterStage } from '../../../../bench/growth/players.ts';
 import { growthSpec } from '../../../../bench/growth/spec.ts';
@@ -186,7 +186,7 @@ describe.each(Object.entries(COMMANDS))('%s', { timeout: 600_000 }, (name, comma
     isLost = (read) => !reads.set(read, (reads.get(read) ?? 0) + 1);
     const whole = await outcomeOf(command);
     expect({ said: whole.said, hasSteps: whole.planned.length > 0 }).toEqual({ said: '', hasSteps: name !== 'health' });
-    const draws = fc.sample(fc.tuple(fc.nat(), fc.constantFrom(1, 2, 4, Infinity)), {
+    const draws = await fc.sample(fc.tuple(fc.nat(), fc.constantFrom(1, 2, 4, Infinity)), {
       seed: SEED,
       numRuns: reads.size,
     });

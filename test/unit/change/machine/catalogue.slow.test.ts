@@ -1,7 +1,7 @@
 // What is derived from the catalogue of components, tried with the real scripts: a change that fails leaves a machine
 // as it was, and a reset leaves nothing.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { applyFileGroupDiff } from '../../../../src/change/files/managed-files.ts';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
@@ -82,7 +82,7 @@ describe('a change that is rolled back', () => {
 
   it('restores every file, removes what came with it, and leaves no new unit running', async () => {
     const fate = fc.constantFrom('same', 'absent', 'other');
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.constantFrom(...MACHINES),
       fc.array(fate, { minLength: 7, maxLength: 40 }),
       async ([of, machine], fates) => {

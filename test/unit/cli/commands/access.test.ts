@@ -1,5 +1,5 @@
 import '../../../../src/pki/reflect-metadata.ts';
-import { createPrivateKey, webcrypto, X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { Pkcs10CertificateRequest, X509CertificateGenerator } from '@peculiar/x509';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -87,7 +87,7 @@ async function sign(name: string, request: SigningRequest): Promise<void> {
     subject: asked.subjectName,
     issuer: new X509Certificate(ca.certificate).issuer,
     publicKey: asked.publicKey,
-    signingKey: await webcrypto.subtle.importKey('pkcs8', key, algorithm, false, ['sign']),
+    signingKey: await crypto.subtle.importKey('pkcs8', key, algorithm, false, ['sign']),
     signingAlgorithm: algorithm,
     notBefore: new Date(Date.now() - HOUR_MS / 12),
     notAfter: new Date(Date.now() + ttlMs - (ttlMs < 8 * HOUR_MS ? 0 : HOUR_MS / 12)),

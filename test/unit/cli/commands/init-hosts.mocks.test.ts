@@ -1,7 +1,7 @@
 // `quorate init` with the user's own hosts. DNS and the routes of this host are made up; ssh is real.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { renderClusterYaml } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
@@ -146,7 +146,7 @@ describe('pod and Service subnets', () => {
     expect(`${podSubnet} ${serviceSubnet}`.replaceAll('.0.0/16', '')).toBe(subnets);
   });
 
-  it('overlap no --subnet of any size, and the examples lie in it', () => {
+  it('overlap no --subnet of any size, and the examples lie in it', async () => {
     const address = fc.constantFrom(0x0a2a0100, 0x0a2bfff0, 0x0a000000, 0xac1c0000, 0xc0a80700);
     const property = fc.property(address, fc.integer({ min: 8, max: 28 }), (near, length) => {
       const network = cidrOf(near, length);
@@ -155,7 +155,7 @@ describe('pod and Service subnets', () => {
       expect([spec.networking.podSubnet, spec.networking.serviceSubnet].filter(overlaps)).toEqual([]);
       expect(spec.machines.filter((machine) => !overlaps(`${machine.address}/32`))).toEqual([]);
     });
-    fc.assert(property, { seed: 141, numRuns: 40, examples: [[0x0a2bfff0, 28]] });
+    await fc.assert(property, { seed: 141, numRuns: 40, examples: [[0x0a2bfff0, 28]] });
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   afterAction,
@@ -35,8 +35,8 @@ describe('quorum and tolerance', () => {
     expect([quorum(voters), failureTolerance(voters)]).toEqual([needed, failures]);
   });
 
-  it('any two quorums share a voter, and one fewer is no majority', () => {
-    fc.assert(
+  it('any two quorums share a voter, and one fewer is no majority', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 99 }), (n) => {
         expect(2 * quorum(n)).toBeGreaterThan(n);
         expect(2 * (quorum(n) - 1)).toBeLessThanOrEqual(n);
@@ -213,8 +213,8 @@ describe('mayDisrupt', () => {
     return { voters: remaining.length, up: up.length };
   };
 
-  it('never lets a majority go', () => {
-    fc.assert(
+  it('never lets a majority go', async () => {
+    await fc.assert(
       fc.property(anyView, anyAction, (state, action) => {
         const decision = mayDisrupt(state, action);
         const target = state.voters.find(({ name }) => name === action.machine);
@@ -228,8 +228,8 @@ describe('mayDisrupt', () => {
     );
   });
 
-  it('refuses nothing that keeps a majority of the old and the new voters', () => {
-    fc.assert(
+  it('refuses nothing that keeps a majority of the old and the new voters', async () => {
+    await fc.assert(
       fc.property(anyView, anyAction, (state, action) => {
         const { voters, up } = upAfter(state, action);
         const upBefore = state.voters.filter((v) => v.up && !state.plannedDown.includes(v.name)).length;
@@ -253,8 +253,8 @@ describe('mayDisrupt', () => {
       ? !state.voters.some(({ name }) => name === machine)
       : kind === 'remove' && isMember(state, machine);
 
-  it('leaves a quorum of the new membership up after every promotion and removal that it allows', () => {
-    fc.assert(
+  it('leaves a quorum of the new membership up after every promotion and removal that it allows', async () => {
+    await fc.assert(
       fc.property(anyView, anyStep, (state, action) => {
         const decision = mayDisrupt(state, action);
         if (!decision.allowed || !isChange(state, action)) return;
@@ -266,8 +266,8 @@ describe('mayDisrupt', () => {
     );
   });
 
-  it('never leads a cluster with a quorum to one without, whatever it is asked in a row', () => {
-    fc.assert(
+  it('never leads a cluster with a quorum to one without, whatever it is asked in a row', async () => {
+    await fc.assert(
       fc.property(anyView, fc.array(anyStep, { maxLength: 12 }), (start, actions) => {
         let state: QuorumView = start;
         if (upOf(state) < quorum(state.voters.length)) return;
@@ -290,8 +290,8 @@ describe('mayDisrupt', () => {
     expect(promoted.learners).toEqual([]);
   });
 
-  it('is at least as strict when more is planned', () => {
-    fc.assert(
+  it('is at least as strict when more is planned', async () => {
+    await fc.assert(
       fc.property(anyView, anyAction, fc.constantFrom(...names), (state, action, more) => {
         const stricter = { ...state, plannedDown: [...state.plannedDown, more] };
         // Taking the target itself off the ones that stay changes nothing for a restart; other members only make it

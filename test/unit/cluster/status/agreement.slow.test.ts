@@ -1,6 +1,6 @@
 // Everything that tells people or steps about the quorum says the same, whatever state the members are in.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { checkQuorumGate } from '../../../../src/change/engine/gate.ts';
 import { mayDisrupt } from '../../../../src/cluster/etcd/quorum.ts';
@@ -84,7 +84,7 @@ function expected(states: readonly Plane[]) {
 
 it('is told in one way by status, etcd status, health, the gate and the dashboard', async () => {
   await fc.assert(
-    fc.asyncProperty(planes, async (states) => {
+    fc.property(planes, async (states) => {
       fc.pre(states.some(({ state }) => state !== 'learner'));
       const observed = observe(states);
       const quorum = expected(states);

@@ -1,5 +1,5 @@
 // What is written means the same to readers of YAML 1.1, such as Kubernetes and kubectl, and of YAML 1.2.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { needsQuotes, writeYaml } from '../../../../src/core/formats/yaml.ts';
@@ -40,10 +40,10 @@ describe('written YAML', () => {
     expect(writeYaml({ text })).toBe(`text: ${text}\n`);
   });
 
-  it('reads the same in both versions, whatever is in it', () => {
+  it('reads the same in both versions, whatever is in it', async () => {
     const pieces = ['0', '7', '1', '.', ':', '_', '-', '+', '1e', 'x', 'b', 'o', 'on', 'No', ' ', '#', '"', '\n', 'é'];
     const text = fc.array(fc.constantFrom(...pieces), { maxLength: 6 }).map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(text, fc.array(text)), (value) => {
         const written = writeYaml(value);
         for (const version of ['1.1', '1.2'] as const) expect(parse(written, { version })).toEqual(value);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkHistory } from '../../../../src/drills/checkers/index.ts';
 import { Random } from '../../../helpers/drills/random.ts';
@@ -9,7 +9,7 @@ import { VIOLATIONS } from '../../../helpers/drills/violations.ts';
 const RUNS = 40;
 
 describe('the checkers catch every planted violation', () => {
-  it.each(VIOLATIONS.map((violation) => [violation.name, violation] as const))('%s', (_name, violation) => {
+  it.each(VIOLATIONS.map((violation) => [violation.name, violation] as const))('%s', async (_name, violation) => {
     let planted = 0;
     const property = fc.property(SIMULATIONS, (simulation) => {
       const random = new Random(simulation.seed + 1);
@@ -23,7 +23,7 @@ describe('the checkers catch every planted violation', () => {
       expect(bad[0]?.anomaly?.text).toMatch(/ at \d+\.\d{3} s|, but |seen at/);
       expect(bad[0]?.anomaly?.excerpt.length).toBeGreaterThan(0);
     });
-    fc.assert(property, { numRuns: RUNS, maxSkipsPerRun: 1000 });
+    await fc.assert(property, { numRuns: RUNS, maxSkipsPerRun: 1000 });
     expect(planted).toBeGreaterThanOrEqual(RUNS);
   });
 });

@@ -1,5 +1,5 @@
 // Words of scenarios become machines: the right ones, and the same ones for the same seed.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { quorum } from '../../../../src/cluster/etcd/quorum.ts';
 import type { RoleHolders } from '../../../../src/drills/planning/targets.ts';
@@ -39,8 +39,8 @@ describe('targets', () => {
     }
   });
 
-  it('a minority leaves a quorum, and with the leader none, for every size', () => {
-    fc.assert(
+  it('a minority leaves a quorum, and with the leader none, for every size', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(3, 5, 7), fc.nat(), (controlPlanes, seed) => {
         const choice = { spec: makeSpec({ controlPlanes }), roles, random: createRandom(seed) };
         const faults: readonly { target: Target }[] = [
@@ -54,8 +54,8 @@ describe('targets', () => {
     );
   });
 
-  it('a majority leaves no quorum, for every size', () => {
-    fc.assert(
+  it('a majority leaves no quorum, for every size', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(1, 3, 5, 7), fc.nat(), (controlPlanes, seed) => {
         const sized = makeSpec({ controlPlanes });
         const taken = chooseTargets(

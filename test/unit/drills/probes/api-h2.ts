@@ -1,5 +1,5 @@
 // A small API server over HTTP/2 without TLS, for watches.
-import http2, { type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
+import http2, { type IncomingHttpHeaders, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import net, { type AddressInfo } from 'node:net';
 import { type Dial, dialTcp } from '../../../../src/drills/probes/http1.ts';
 import { type Http2Link, http2Link } from '../../../../src/drills/probes/http2.ts';
@@ -38,7 +38,7 @@ export async function startH2Api(behave: (stream: ServerHttp2Stream, path: strin
     });
     session.on('close', () => sessions.delete(session));
   });
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
     const path = String(headers[':path']);
     asked.push(path);
     stream.on('error', () => {});

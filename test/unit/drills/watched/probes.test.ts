@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { Duplex } from 'node:stream';
+import { Duplex, Readable, Writable } from 'node:stream';
 import { afterEach, expect, it } from 'vitest';
 import { NODE_UNREACHABLE, RETRY_SUCCEEDED } from '../../../../src/drills/watched/outcome.ts';
 import { openChecks, probe } from '../../../../src/drills/watched/probes.ts';
@@ -31,7 +31,7 @@ function fleetHere() {
   const open = async (_: unknown, [program = '', ...args]: readonly string[]) => {
     const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     commands.push(child);
-    return Duplex.from({ readable: child.stdout, writable: child.stdin });
+    return Duplex.fromWeb({ readable: Readable.toWeb(child.stdout), writable: Writable.toWeb(child.stdin) });
   };
   return { commands, fleet: { spec, machine: () => ({ open }) } as unknown as Fleet };
 }

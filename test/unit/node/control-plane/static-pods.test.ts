@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { POD_DIGEST_ANNOTATION } from '../../../../src/node/control-plane/static-pod.ts';
@@ -48,8 +48,8 @@ function flagsOf(pod: Pod | undefined): Record<string, string> {
 }
 
 describe('static pods', () => {
-  it('have what kubeadm looks for, for any number of control planes', () => {
-    fc.assert(
+  it('have what kubeadm looks for, for any number of control planes', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 7 }),
         fc.nat(),

@@ -1,5 +1,5 @@
 // Whoever follows the fixes gets a valid file, and each part that they wrote is in it or was named.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { namesIn, UPSTREAM } from '../../../../src/spec/upstream/table.ts';
@@ -171,8 +171,8 @@ describe('following all fixes', () => {
       return pairs.length === 0 ? undefined : [map, pairs, pairs.map(({ name, value }) => `--${name}=${value}`)][form];
     });
 
-  it('gives a valid file for flags in any form, and drops no value silently', () => {
-    fc.assert(
+  it('gives a valid file for flags in any form, and drops no value silently', async () => {
+    await fc.assert(
       fc.property(inSomeForm(oidc), inSomeForm(kubeletFlags), (apiServer, kubelet) => {
         const settings = JSON.stringify({ apiServer: { extraArgs: apiServer }, kubelet: { extraArgs: kubelet } });
         const { file, said } = followFixes(clusterWith(JSON.parse(settings)));
@@ -185,8 +185,8 @@ describe('following all fixes', () => {
     );
   });
 
-  it('gives the same result for several mistakes at once as for each alone', () => {
-    fc.assert(
+  it('gives the same result for several mistakes at once as for each alone', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray([...CARRIED], { minLength: 2, maxLength: 5 }), (some) => {
         const { file } = followFixes(clusterWith(deepMerge({}, ...some.map(([written]) => parse(written)))));
         for (const [, expected] of some) expect(file.spec).toMatchObject(parse(expected));

@@ -1,5 +1,5 @@
 // A fix that names a value keeps the user's value, and the file is valid with it. Otherwise it names only the rule.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { clusterText, problemsOf } from '../../../helpers/spec/follow-fix.ts';
@@ -30,7 +30,7 @@ function amountOf(value: unknown, units: Units): number {
   return Number(number) * (units[unit] ?? Number.NaN);
 }
 
-it('a suggested amount is the amount that was written', () => {
+it('a suggested amount is the amount that was written', async () => {
   let suggested = 0;
   const written = fc.constantFrom(...FIELDS).chain((field) => {
     const unit = fc.constantFrom('', ...Object.keys(field[2]), ...Object.keys(field[2]), ...AMBIGUOUS);
@@ -40,7 +40,7 @@ it('a suggested amount is the amount that was written', () => {
       text.map((parts) => parts.join('').trim()),
     );
   });
-  fc.assert(
+  await fc.assert(
     fc.property(written, ([[lines, key, units], value]) => {
       const errorsWith = (field: string) =>
         problemsOf(clusterText(lines.replace('@', field))).filter(({ kind }) => kind !== 'warning');
@@ -57,7 +57,7 @@ it('a suggested amount is the amount that was written', () => {
   expect(suggested).toBeGreaterThan(40);
 });
 
-it('a suggested text differs from the written one only in spaces, case and a last slash', () => {
+it('a suggested text differs from the written one only in spaces, case and a last slash', async () => {
   const fields = fc.constantFrom<readonly [string, string]>(
     ['registries: { @ }', 'default'],
     ['proxy: { http: "http://p:1", @ }', 'https'],
@@ -73,7 +73,7 @@ it('a suggested text differs from the written one only in spaces, case and a las
   const value = fc.tuple(fc.constantFrom('', ' '), core, fc.constantFrom('', '/', ' ', '/v2', ',b'));
   const essence = (text: unknown) => String(text).trim().toLowerCase().replace(/\/$/, '');
   let suggested = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fields, value, ([lines, key], parts) => {
       const errorsWith = (field: string) =>
         problemsOf(clusterText(lines.replace('@', field))).filter(({ kind }) => kind !== 'warning');

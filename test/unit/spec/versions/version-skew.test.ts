@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   compareVersions,
@@ -19,8 +19,8 @@ describe('versions', () => {
   const number = fc.integer({ min: 0, max: 200 });
   const version = fc.tuple(number, number, number).map(([major, minor, patch]) => ({ major, minor, patch }));
 
-  it('parse what they format, with and without v', () => {
-    fc.assert(
+  it('parse what they format, with and without v', async () => {
+    await fc.assert(
       fc.property(version, (some) => {
         expect(parseVersion(formatVersion(some))).toEqual(some);
         expect(parseVersion(formatVersion(some).slice(1))).toEqual(some);
@@ -30,8 +30,8 @@ describe('versions', () => {
     expect(['', '1.36', 'v1.36.x', '1.36.3.4', 'latest'].map(parseVersion)).toEqual(Array(5).fill(undefined));
   });
 
-  it('are ordered totally', () => {
-    fc.assert(
+  it('are ordered totally', async () => {
+    await fc.assert(
       fc.property(version, version, version, (a, b, c) => {
         expect(Math.sign(compareVersions(a, b))).toBe(-Math.sign(compareVersions(b, a)) + 0);
         expect(compareVersions(a, a)).toBe(0);
@@ -89,9 +89,9 @@ describe('version skew policy', () => {
     expect(kubeletSkew(v('1.37.0'), v('1.36.3')).reason).toContain('upgrade the control planes first');
   });
 
-  it('after an allowed upgrade step of the API server, nodes that were not behind are still in range', () => {
+  it('after an allowed upgrade step of the API server, nodes that were not behind are still in range', async () => {
     const minor = fc.integer({ min: 10, max: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(minor, fc.integer({ min: 0, max: 2 }), (from, behind) => {
         const to = { major: 1, minor: from + 1, patch: 0 };
         expect(controlPlaneUpgrade({ major: 1, minor: from, patch: 0 }, to).ok).toBe(true);
