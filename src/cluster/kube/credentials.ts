@@ -1,14 +1,14 @@
-// Reads the kubeconfig of a control plane. The library's KubeConfig class would load node-fetch and all generated code.
+// Reads the kubeconfig of a control plane. The library's KubeConfig class would load all generated clients.
 
 import { readFileSync } from 'node:fs';
 import type tls from 'node:tls';
-import { newClusters, newContexts, newUsers } from '@kubernetes/client-node/dist/config_types.js';
+import { newClusters, newContexts, newUsers, type User } from '@kubernetes/client-node/dist/config_types.js';
 import { ExecAuth } from '@kubernetes/client-node/dist/exec_auth.js';
 import { parse } from 'yaml';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { clientContext } from '../../core/network/tls.ts';
 import { fromBase64 } from '../../core/text.ts';
-import type { ApiTarget } from './transport.ts';
+import type { ApiTarget, CredentialPlugin } from './transport.ts';
 
 /** The current context. Throws KUBE_FAILED. */
 export function targetOf(kubeconfig: string): ApiTarget {
@@ -19,7 +19,6 @@ export function targetOf(kubeconfig: string): ApiTarget {
     const cluster = newClusters(file.clusters).find(({ name }) => name === context?.cluster);
     const user = newUsers(file.users).find(({ name }) => name === context?.user);
     if (!cluster || !user) throw new Error(`it names no current ${cluster ? 'user' : 'cluster'}`);
-    const exec = new ExecAuth();
     return {
       server: cluster.server,
       serverName: cluster.tlsServerName,
@@ -32,11 +31,22 @@ export function targetOf(kubeconfig: string): ApiTarget {
       username: user.username,
       password: user.password,
       impersonate: user.impersonateUser,
-      plugin: user.exec ? { exec: user.exec, apply: (options) => exec.applyAuthentication(user, options) } : undefined,
+      plugin: user.exec ? pluginOf(user) : undefined,
     };
   } catch (error) {
     throw new QuorateError('KUBE_FAILED', `cannot use the kubeconfig on the control plane: ${messageOf(error)}`);
   }
+}
+
+function pluginOf(user: User): CredentialPlugin {
+  let cache = new ExecAuth();
+  return {
+    exec: user.exec,
+    apply: (options) => cache.applyAuthentication(user, options),
+    forget: () => {
+      cache = new ExecAuth();
+    },
+  };
 }
 
 function pem(data: string | undefined, file: string | undefined): string | undefined {

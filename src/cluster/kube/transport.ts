@@ -28,8 +28,16 @@ export interface Credentials {
   readonly username?: string;
   readonly password?: string;
   readonly impersonate?: string;
-  /** A credential plugin: its entry in the kubeconfig, and what adds its token or certificate to a request. */
-  readonly plugin?: { readonly exec: unknown; apply(options: https.RequestOptions): Promise<void> };
+  readonly plugin?: CredentialPlugin;
+}
+
+export interface CredentialPlugin {
+  /** Its entry in the kubeconfig. */
+  readonly exec: unknown;
+  /** Adds its token or certificate to a request. */
+  apply(options: https.RequestOptions): Promise<void>;
+  /** Makes the next request run the plugin again. */
+  forget(): void;
 }
 
 export interface ApiTarget extends Credentials {
@@ -118,7 +126,7 @@ export async function createTransport(
   const shared = isMultiplexed ? new Http2Connection(place, scaled(IDLE_MS.kept), onSocket) : undefined;
   return {
     isMultiplexed,
-    send: async (path, request = {}) => {
+    send: renewing(target.plugin, async (path, request = {}) => {
       const options = { ...(await optionsFor(target, path, request)), agent };
       const limit = scaledTimeout(request.timeoutMs ?? TIMEOUT_MS);
       const signals = [...(request.signal ? [request.signal] : []), limit.signal, ...probeSignals()];
@@ -141,13 +149,24 @@ export async function createTransport(
       } finally {
         limit.end();
       }
-    },
+    }),
     upgrade: async (path) => {
       const options = { ...(await optionsFor(target, path, {})), agent };
       closeIdle();
       return [`${new URL(target.server).origin}${options.path}`, options];
     },
     notAfter: () => validTo && new Date(validTo).toISOString(),
+  };
+}
+
+/** A credential without an expiry time is kept until the server refuses it. A refused request had no effect. */
+function renewing(plugin: CredentialPlugin | undefined, send: Transport['send']): Transport['send'] {
+  if (plugin === undefined) return send;
+  return async (path, request) => {
+    const response = await send(path, request);
+    if (response.status !== 401) return response;
+    plugin.forget();
+    return send(path, request);
   };
 }
 

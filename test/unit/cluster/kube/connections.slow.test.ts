@@ -192,8 +192,25 @@ describe('a kubeconfig', () => {
       args: ['OUTPUT'],
       env: [{ name: 'OUTPUT', value: JSON.stringify({ status }) }],
     };
-    const kube = await connect({ cert: undefined, key: undefined, plugin: { exec, apply: async () => {} } });
+    const kube = await connect({
+      cert: undefined,
+      key: undefined,
+      plugin: { exec, apply: async () => {}, forget: () => {} },
+    });
     expect(await kube.request('read', '/')).toEqual(['Bearer t', 'someone']);
+  });
+
+  it('runs its plugin again only after the server has refused the token', async () => {
+    let refused = '';
+    const { connect } = await start(({ headers: { authorization } }, response) =>
+      response.writeHead(authorization === refused ? 401 : 200).end(JSON.stringify([authorization])),
+    );
+    const exec = { command: 'sh', args: ['-c', `printf '{"status": {"token": "%s"}}' $$`] };
+    const kube = await connect({ plugin: { exec, apply: async () => {}, forget: () => {} } });
+    const [first = ''] = await kube.request<string[]>('read', '/');
+    expect(await kube.request('read', '/')).toEqual([first]);
+    refused = first;
+    expect(await kube.request('read', '/')).toEqual([expect.not.stringMatching(`^${first}$`)]);
   });
 
   it.each(['', 'users: [{ token: hunter2', 'clusters: [{}]'])('that is damaged is not quoted: %s', (text) => {

@@ -30,7 +30,7 @@ it.each([
   ['another intermediate of the same root', false, sibling.certificate],
   ['only a damaged certificate', false, DAMAGED],
 ])('%s: %s', async (_title, isTrusted, bundle) => {
-  for (const plugin of [undefined, { exec: {}, apply: async () => {} }]) {
+  for (const plugin of [undefined, { exec: {}, apply: async () => {}, forget: () => {} }]) {
     const response = (await createTransport({ server, ca: bundle, plugin }, 'new')).send('/');
     if (isTrusted) expect((await response).status).toBe(200);
     else await expect(response).rejects.toThrow(/certificate/);
