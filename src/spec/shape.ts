@@ -96,8 +96,11 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
     const message = `${name} has no IPv4 network, and IPv6-only clusters are not supported`;
     return [unsupported(path, message, `for dual stack, write: ${path.at(-1)}: "${pair}"`)];
   }
+  const malformed = () => [invalid(path, `${name} ${formatValue(value)} ${issue.message}`, formatFix(path, value))];
   switch (issue.code) {
     case 'invalid_type':
+      // For a fraction, zod reports only the whole number among the allowed types. Its message names all of them.
+      if (issue.expected === 'int' && schemaAt(path)?.anyOf !== undefined) return malformed();
       return [typeProblem(path, name, issue.expected, value, source.written(path))];
     case 'invalid_value': {
       const values = issue.values.map(String);
@@ -109,7 +112,7 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
     case 'too_big':
       return [invalid(path, `${name} ${formatValue(value)} is more than ${issue.maximum}`, formFix(path, value))];
     default:
-      return [invalid(path, `${name} ${formatValue(value)} ${issue.message}`, formatFix(path, value))];
+      return malformed();
   }
 }
 

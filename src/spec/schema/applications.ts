@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { DEFAULTS } from '../defaults.ts';
 import { RETENTION_OR_NONE } from '../syntax.ts';
 import { bgp } from './bgp.ts';
-import { fieldDocs, patternString, text } from './field.ts';
+import { fieldDocs, optionMap, patternString, text } from './field.ts';
 import { type Elsewhere, IN_RUNTIME } from './notes.ts';
 
 const GUIDE = 'See docs/guides/storage-and-ingress.md.';
@@ -81,11 +81,9 @@ const runtime = z.strictObject({
     "containerd's runtime_type, for a runtime with a shim of its own. Default: io.containerd.runc.v2.",
     'io.containerd.runsc.v1',
   ),
-  options: fieldDocs(
-    z.record(z.string(), z.union([z.string(), z.int(), z.boolean()])).optional(),
-    "The runtime's options in containerd's configuration.",
-    { ConfigPath: '/etc/containerd-runsc.toml' },
-  ),
+  options: fieldDocs(optionMap().optional(), "The runtime's options in containerd's configuration.", {
+    ConfigPath: '/etc/containerd-runsc.toml',
+  }),
   nodeSelector: fieldDocs(
     z.record(z.string(), z.string()).optional(),
     'Only machines with these labels get the runtime, and its pods are scheduled there. Default: every node.',

@@ -1,11 +1,9 @@
 // spec.fencing, and the field of the same name in each machine.
 import * as z from 'zod';
-import { fieldDocs, patternString, text } from './field.ts';
+import { fieldDocs, optionMap, patternString, text } from './field.ts';
 import { duration } from './maintenance.ts';
 
 const agent = () => patternString(/^fence_[a-z0-9_]+$/, 'is not the name of a fence agent, such as fence_ipmilan');
-const options = () =>
-  z.record(z.string(), z.union([z.string(), z.int(), z.boolean()], 'is not a text, a whole number, true or false'));
 
 const unhealthy = z.strictObject({
   diskStalled: fieldDocs(
@@ -48,7 +46,7 @@ export const fencing = fieldDocs(
         "A file on the operator's host whose first line is the password of the devices.",
         '~/.bmc-password',
       ),
-      options: fieldDocs(options().optional(), 'Parameters of the agent that all devices share.', {
+      options: fieldDocs(optionMap().optional(), 'Parameters of the agent that all devices share.', {
         username: 'admin',
         lanplus: true,
       }),
@@ -66,7 +64,9 @@ const device = () => ({
     'fence_redfish',
   ),
   passwordFile: fieldDocs(text().optional(), 'Default: spec.fencing.passwordFile.', '~/.bmc-password'),
-  options: fieldDocs(options(), 'Parameters of the agent, in addition to spec.fencing.options.', { ip: '192.0.2.112' }),
+  options: fieldDocs(optionMap(), 'Parameters of the agent, in addition to spec.fencing.options.', {
+    ip: '192.0.2.112',
+  }),
 });
 
 const fallback = fieldDocs(

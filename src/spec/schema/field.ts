@@ -29,3 +29,9 @@ export const cidr = () =>
     DUAL_STACK_PATTERN,
     'is not an IPv4 network (address/prefix length), or one with a comma and an IPv6 network',
   );
+
+const NOT_AN_OPTION = 'is not a text, a whole number, true or false';
+
+/** Options that are passed on to another program. */
+export const optionMap = () =>
+  z.record(z.string(), z.union([z.string(), z.int(NOT_AN_OPTION), z.boolean()], NOT_AN_OPTION));

@@ -38,7 +38,7 @@ const waitRule = z.strictObject({
 const rollingUpdate = z.strictObject({
   /** Read it through change/lifecycle/worker-lanes.ts. */
   maxUnavailable: fieldDocs(
-    z.union([z.int().min(1), z.string().regex(/^([1-9]\d?|100)%$/, NOT_A_SHARE)], NOT_A_SHARE).optional(),
+    z.union([z.int(NOT_A_SHARE).min(1), z.string().regex(/^([1-9]\d?|100)%$/, NOT_A_SHARE)], NOT_A_SHARE).optional(),
     'How many workers are changed or rebooted at the same time: a number, or a percentage of the workers, rounded down ' +
       `to at least one. Other machines change one at a time. Default: ${DEFAULTS.maxUnavailable}.`,
     '25%',
