@@ -10,7 +10,6 @@ import {
 } from '../../src/artifacts/catalog.ts';
 import { versionPairs } from '../../src/artifacts/releases/upstream-ranges.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
-import { groupBy } from '../../src/core/group-by.ts';
 import { ADDONS } from '../../src/node/addons/catalogue.ts';
 import { DEFAULTS } from '../../src/spec/defaults.ts';
 import { recommendedContainerd } from '../../src/spec/versions/release-components.ts';
@@ -90,7 +89,7 @@ function versionsSection(releases: readonly string[]): readonly string[] {
   ];
   const ranged = (pairs[0] ?? []).map(({ component }) => {
     const own = pairs.flat().filter((pair) => pair.component === component);
-    const lines = [...groupBy(own, ({ listed }) => listed)];
+    const lines = [...Map.groupBy(own, ({ listed }) => listed)];
     const lineOf = (version = '') => version.replace(/\.\d+$/, '');
     const listed = lines
       .map(([range, [first]]) => (lines.length > 1 ? `${range} for ${lineOf(first?.version)}` : range))

@@ -2,7 +2,6 @@
 // order.
 import type { Context } from '../core/context.ts';
 import { QuorateError, toQuorateError } from '../core/errors.ts';
-import { groupBy } from '../core/group-by.ts';
 import { aptInstall } from '../core/package-hints.ts';
 import { count } from '../core/terminal/format.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
@@ -291,7 +290,7 @@ function unavailable(
 ): QuorateError {
   const reasonsOf = (recipe: BinaryRecipe) =>
     (attempts.get(recipe) ?? []).map(({ reason }) => `\n    ${reason}`).join('');
-  const groups = [...groupBy(missing, (recipe) => `${recipe.project.id}${reasonsOf(recipe)}`).values()];
+  const groups = [...Map.groupBy(missing, (recipe) => `${recipe.project.id}${reasonsOf(recipe)}`).values()];
   const lines = groups.map((group) => {
     const [first] = group;
     return first ? `  ${group.map(({ name }) => name).join(', ')} ${first.version}${reasonsOf(first)}` : '';

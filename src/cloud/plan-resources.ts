@@ -106,7 +106,7 @@ function signsOf(machines: readonly KnownMachine[]): Signs {
     for (const sign of [name, address, id.length < LEAST_ID_LENGTH ? undefined : id])
       if (sign) owners.set(sign, [...(owners.get(sign) ?? []), name]);
   }
-  const words = [...owners.keys()].sort((a, b) => b.length - a.length).map((sign) => sign.replace(/\W/g, '\\$&'));
+  const words = [...owners.keys()].sort((a, b) => b.length - a.length).map((sign) => RegExp.escape(sign));
   const pattern = new RegExp(`(?<![a-zA-Z0-9])(${words.join('|')})(?![a-zA-Z0-9])`, 'g');
   const withoutPrefix = (text: string) => text.replace(/\/\d+$/, '');
   const exactly = (texts: readonly string[]) => unique(texts.flatMap((text) => owners.get(withoutPrefix(text)) ?? []));

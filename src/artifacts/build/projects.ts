@@ -1,6 +1,5 @@
 // Upstream projects as source code: their pinned Go modules, and how they are compiled. Add-ons are in ../addons/.
 
-import { groupBy } from '../../core/group-by.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../spec/versions/releases.ts';
 import { archOf, gnuTriplet } from '../platform.ts';
 import { goProject, kubernetes, kubernetesModule, moduleOf, withoutPlugins } from '../recipes/go-project.ts';
@@ -152,8 +151,8 @@ export interface SourceBuild {
 
 export function planBuilds(wanted: readonly BinaryRecipe[]): readonly SourceBuild[] {
   const leadOf = (project: SourceProject) => project.builtWith ?? project;
-  return [...groupBy(wanted, ({ project }) => leadOf(project).id).values()].flatMap((recipes) => {
-    const projects = [...groupBy(recipes, ({ project }) => project.id).values()].flatMap(
+  return [...Map.groupBy(wanted, ({ project }) => leadOf(project).id).values()].flatMap((recipes) => {
+    const projects = [...Map.groupBy(recipes, ({ project }) => project.id).values()].flatMap(
       ([first]) => first?.project ?? [],
     );
     const [first] = projects;

@@ -4,7 +4,6 @@ import { rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { binaryKey, makeStagingDir, partialDir, storeInCache } from '../cache.ts';
 import { currentLock, type Lock, lockMismatchError } from '../lock.ts';
 import { withProgress } from '../progress.ts';
@@ -23,7 +22,7 @@ export function downloadSource(network = releaseNetwork(), concurrency = CONCURR
       const { files } = currentLock();
       const unpublished = wanted.filter(({ release }) => release === undefined);
       const published = wanted.filter(({ release }) => release !== undefined);
-      const groups = [...groupBy(published, ({ release }) => release?.url ?? '').values()];
+      const groups = [...Map.groupBy(published, ({ release }) => release?.url ?? '').values()];
       const errors = await downloadEach(ctx, groups, (group) => downloadGroup(ctx, network, group, files), concurrency);
       const failed = [...errors].flatMap(([group, error]) => group.map((recipe) => [recipe, error] as const));
       const failures = new Map(failAll(unpublished, 'upstream publishes no binary with a checksum'));

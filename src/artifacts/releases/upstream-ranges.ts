@@ -1,5 +1,4 @@
 // Which components their makers have tested with a release of Kubernetes. Pure.
-import { groupBy } from '../../core/group-by.ts';
 import { parseSpec } from '../../spec/load.ts';
 import { CONTAINERD_RANGES } from '../../spec/versions/release-components.ts';
 import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS, type UpstreamRange } from '../../spec/versions/releases.ts';
@@ -55,7 +54,7 @@ export function withTestedRelease(render: (kubernetesVersion: string) => string)
 
 /** A line for each version of a component. */
 export function describeUntested(pairs: readonly VersionPair[]): readonly string[] {
-  return [...groupBy(pairs, ({ component, version }) => `${component} ${version}`)].map(([name, same]) => {
+  return [...Map.groupBy(pairs, ({ component, version }) => `${component} ${version}`)].map(([name, same]) => {
     const releases = same.map(({ kubernetes }) => kubernetes).join(', ');
     return `upstream has not tested ${name} with Kubernetes ${releases}; it lists ${same[0]?.listed}`;
   });

@@ -1,7 +1,6 @@
 // Control planes whose shared keys differ from those of the majority. Pure.
 
 import type { Observation } from '../../cluster/observed.ts';
-import { groupBy } from '../../core/group-by.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import { CA_NAMES, CHAIN_PATHS, certificatePath, SHARED_PATHS } from '../../pki/names.ts';
 import { sharedPathsOf } from '../../pki/shared.ts';
@@ -33,7 +32,7 @@ export function outvotedKeys(spec: ClusterSpec, observed: Observation): readonly
     return facts === undefined || facts.foreign !== undefined ? [] : [{ machine, facts }];
   });
   const digests = (plane: Plane) => comparedPaths(spec, plane).map((path) => plane.facts.files[path]?.sha256);
-  const groups = [...groupBy(planes, (plane) => digests(plane).join()).values()];
+  const groups = [...Map.groupBy(planes, (plane) => digests(plane).join()).values()];
   const majority = groups.find(({ length }) => 2 * length > controlPlanes(spec).length) ?? [];
   const [model] = majority;
   if (model === undefined) return [];

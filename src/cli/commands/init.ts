@@ -3,7 +3,6 @@ import { withTestedRelease } from '../../artifacts/releases/upstream-ranges.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { createFile, replaceUserFile } from '../../core/files/atomic-file.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { shellJoin } from '../../core/text.ts';
 import { DEMO } from '../../spec/defaults.ts';
 import { type InitOptions, renderClusterYaml } from '../../spec/init.ts';
@@ -105,7 +104,7 @@ export async function run({ ctx }: Session, { args, options }: Invocation<Flags,
   const doctor = shellJoin(['quorate', 'doctor', ...fileFlag]);
   const isExample = choices.driver === 'ssh' && machines === undefined;
   const first = isExample ? `enter your addresses, and check the hosts: ${doctor}\nthen: ` : '';
-  const roles = [...groupBy(machines ?? [], ({ role }) => role)].map(
+  const roles = [...Map.groupBy(machines ?? [], ({ role }) => role)].map(
     ([role, group]) =>
       `  ${role}: ${group.map(({ name, address, ssh }) => `${name} (${address ?? ssh?.host})`).join(', ')}\n`,
   );

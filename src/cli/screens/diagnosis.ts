@@ -4,7 +4,6 @@ import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
 import { type Severity, type Situation, severityOf } from '../../cluster/findings/finding.ts';
 import { bySeverity, type ConditionProblem, pageOf } from '../../cluster/findings/views.ts';
 import { isLostQuorum } from '../../cluster/health/etcd/quorum.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import type { Diagnosis } from '../../diagnosis/diagnose.ts';
@@ -126,7 +125,7 @@ function renderUnexplained(unexplained: readonly ConditionProblem[], theme: Them
 
 /** One line for each condition. */
 function problemLines(problems: readonly ConditionProblem[], { glyphs }: Theme): readonly string[] {
-  return [...groupBy(problems, ({ title }) => title)].map(
+  return [...Map.groupBy(problems, ({ title }) => title)].map(
     ([title, own]) => `  ${glyphs.bullet} failed: ${title}: ${own.map(({ text }) => text).join('; ')}`,
   );
 }

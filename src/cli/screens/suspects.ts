@@ -1,6 +1,5 @@
 // Draws how a broken machine differs from its peers, and its last resorts.
 
-import { groupBy } from '../../core/group-by.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { abbreviateNames } from '../../core/text.ts';
@@ -21,7 +20,7 @@ export function renderSuspects(suspects: readonly SuspectReport[], theme: Theme)
     const differences = suspect.differences.filter(({ text }) => text !== cause.text);
     return cause.isCertain || differences.length === 0 ? [] : { ...suspect, differences };
   });
-  const bare = [...groupBy(open.filter(isBare), ({ unchecked }) => unchecked.join('; '))].map(([why, some]) =>
+  const bare = [...Map.groupBy(open.filter(isBare), ({ unchecked }) => unchecked.join('; '))].map(([why, some]) =>
     theme.style.dim(`not compared with other machines: ${abbreviateNames(some.map(({ machine }) => machine))}: ${why}`),
   );
   return [...open.filter((one) => !isBare(one)).map((one) => renderSuspect(one, theme)), ...bare];

@@ -1,6 +1,5 @@
 // The smallest change to a user's webhook, policy or quota that lets the cluster write again. Pure.
 
-import { groupBy } from '../../core/group-by.ts';
 import { shellJoin } from '../../core/text.ts';
 import { type NextStep, repairWith } from '../advice/next-step.ts';
 
@@ -26,7 +25,7 @@ export interface Blockage {
 }
 
 export function admissionFix(blockers: readonly AdmissionBlocker[], blockage: Blockage = {}): NextStep {
-  const objects = groupBy(blockers, ({ resource, name }) => `${resource}/${name}`);
+  const objects = Map.groupBy(blockers, ({ resource, name }) => `${resource}/${name}`);
   const steps = [...objects.values()].map((same) => fixOf(same, blockage));
   const all = (part: 'command' | 'does') => [...new Set(steps.map((step) => step[part]))];
   return repairWith(all('command').join(' && '), all('does').join('; '));

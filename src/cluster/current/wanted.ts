@@ -1,6 +1,5 @@
 // What every node's copies should say, according to the API.
 import { isIPv4 } from 'node:net';
-import { groupBy } from '../../core/group-by.ts';
 import { hostPort } from '../../core/network/host-port.ts';
 import { nameOf } from '../addons/checks/check.ts';
 import type { V1EndpointSlice, V1Service } from '../kube/api-types.ts';
@@ -83,7 +82,7 @@ interface Served {
 }
 
 export function wantedOf(objects: Objects, dns: { readonly dnsServiceIP: string; readonly dnsDomain: string }): Wanted {
-  const slices = groupBy(
+  const slices = Map.groupBy(
     objects.slices,
     ({ metadata }) => `${metadata?.namespace}/${metadata?.labels?.['kubernetes.io/service-name']}`,
   );
@@ -91,7 +90,7 @@ export function wantedOf(objects: Objects, dns: { readonly dnsServiceIP: string;
   const byName = new Map(all.map((one) => [nameOf(one.service), one]));
   return {
     // Of two Services with the same external address and port, kube-proxy serves either.
-    frontends: [...groupBy(all.flatMap(frontendsOf), ({ key }) => key).values()]
+    frontends: [...Map.groupBy(all.flatMap(frontendsOf), ({ key }) => key).values()]
       .filter((same) => same.length === 1)
       .flat(),
     records: all.flatMap((one) => recordOf(one, dns.dnsDomain)).sort((a, b) => b.changedMs - a.changedMs),

@@ -1,6 +1,5 @@
 // What `status`, `health`, `plan` and `upgrade` say between the stages of an upgrade. Pure.
 
-import { groupBy } from '../../core/group-by.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { HeldWorkers } from '../../spec/settings/held-workers.ts';
@@ -9,7 +8,7 @@ import type { Finding } from './finding.ts';
 
 /** `w2, w3 stay at v1.36.3`. */
 export function describeHeld(held: HeldWorkers): string {
-  const groups = [...groupBy(Object.entries(held), ([, version]) => version)].map(([version, workers]) => {
+  const groups = [...Map.groupBy(Object.entries(held), ([, version]) => version)].map(([version, workers]) => {
     const names = workers.map(([name]) => name);
     return `${abbreviateNames(names)} ${names.length === 1 ? 'stays' : 'stay'} at ${version}`;
   });

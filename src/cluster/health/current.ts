@@ -1,6 +1,5 @@
 // What health and diagnose say of nodes that respond, but serve an old state of the cluster.
 
-import { groupBy } from '../../core/group-by.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { isNode } from '../../spec/types.ts';
@@ -83,13 +82,15 @@ const CAUSES = {
 function lagsOn({ node, stale, isCutOff }: NodeFreshness): readonly Lag[] {
   const health = stale.find(({ copy }) => copy === 'proxy')?.key;
   const ofProxy = health === 'hangs' || health === 'overdue' ? health : isCutOff ? 'cut-off' : 'rules';
-  const groups = groupBy(stale, ({ copy }): Lag['cause'] => (copy === 'proxy' || copy === 'rules' ? ofProxy : copy));
+  const groups = Map.groupBy(stale, ({ copy }): Lag['cause'] =>
+    copy === 'proxy' || copy === 'rules' ? ofProxy : copy,
+  );
   return [...groups].map(([cause, differences]) => ({ node, cause, differences }));
 }
 
 /** One for each cause. */
 function findingsOf(freshness: Freshness): readonly Situation[] {
-  return [...groupBy(freshness.nodes.flatMap(lagsOn), ({ cause }) => cause)].map(([cause, lags]) => {
+  return [...Map.groupBy(freshness.nodes.flatMap(lagsOn), ({ cause }) => cause)].map(([cause, lags]) => {
     const { program, what, next }: Cause = CAUSES[cause];
     const on = lags.map(({ node }) => node);
     const all = lags.flatMap(({ node, differences }) =>
@@ -149,7 +150,7 @@ export const nodesCurrent: Condition = {
       if (error !== undefined) return { node, why: `cannot check: ${error}` };
       return catchingUp === undefined ? [] : { node, why: `still catching up, because ${catchingUp}` };
     });
-    const reasons = [...groupBy(open, ({ why }) => why)].map(
+    const reasons = [...Map.groupBy(open, ({ why }) => why)].map(
       ([why, some]) => `${abbreviateNames(some.map(({ node }) => node))}: ${why}`,
     );
     if (reasons.length > 0) return unknown(reasons.join('; '));

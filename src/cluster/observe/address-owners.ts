@@ -2,7 +2,6 @@
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { firstLine } from '../../core/text.ts';
 import { sleep, throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -81,7 +80,7 @@ export async function probeAddressOwners(
 ): Promise<AddressOwners> {
   const ofServices = kube && hasAddonOf(fleet.spec, announceAddresses) ? await serviceAddresses(kube) : [];
   // Services can share an address.
-  const groups = groupBy([...fixedAddresses(fleet.spec), ...ofServices], ({ address }) => address);
+  const groups = Map.groupBy([...fixedAddresses(fleet.spec), ...ofServices], ({ address }) => address);
   const all = [...groups.values()].flatMap((same) => same.slice(0, 1));
   const wanted = sampleOf(fleet.spec, observed, all);
   const probes = planProbes(observed, wanted);
@@ -114,7 +113,7 @@ function planProbes({ machines }: Observation, wanted: readonly ClusterAddress[]
   const links = Object.values(machines).flatMap(({ name, facts }) =>
     (facts?.networks ?? []).map((network) => ({ machine: name, ...network })),
   );
-  return [...groupBy(links, ({ cidr }) => cidr)].flatMap(([cidr, attached]) => {
+  return [...Map.groupBy(links, ({ cidr }) => cidr)].flatMap(([cidr, attached]) => {
     const network = parseCidr(cidr);
     const addresses = wanted.flatMap(({ address }) => {
       const number = parseIPv4(address);
@@ -161,7 +160,7 @@ export function sharedAddresses(
   answers: readonly Answer[],
   known: ReadonlyMap<string, string>,
 ): readonly SharedAddress[] {
-  const byAddress = groupBy(answers, ({ address }) => address);
+  const byAddress = Map.groupBy(answers, ({ address }) => address);
   const macsOf = (address: string) => [...new Set(byAddress.get(address)?.map(({ mac }) => mac))];
   const ofMachines = wanted.flatMap(({ of, address }) => (of === 'machine' ? macsOf(address) : []));
   // A router with proxy ARP, or a cloud's network, responds for many machines and forwards their packets.

@@ -60,10 +60,7 @@ export function startChild(
   child.stdin?.on('error', () => {});
   const timers: NodeJS.Timeout[] = [];
   let timedOut = false;
-  let end: (ended: Ended) => void = () => {};
-  const ended = new Promise<Ended>((resolve) => {
-    end = resolve;
-  });
+  const { promise: ended, resolve: end } = Promise.withResolvers<Ended>();
   const stop = () => {
     child.kill();
     timers.push(setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS));

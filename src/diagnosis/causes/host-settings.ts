@@ -4,7 +4,6 @@ import { onMachines, repairWith } from '../../cluster/advice/next-step.ts';
 import { broken, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
 import type { ConditionId } from '../../cluster/findings/needs.ts';
 import type { ConditionProblem } from '../../cluster/findings/views.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isSymptom, symptomsOf } from '../advice/suspects.ts';
@@ -80,7 +79,9 @@ export function hostSettings(
     (one) => !cases.some(({ cause }) => cause?.machine === one.machine && cause.text === one.text),
   );
   const explained = [...fixable, ...unseen.map((cause) => ({ situation: stoppedPods(cause), cause }))];
-  const groups = [...groupBy(explained as Required<Explained>[], ({ cause }) => fixOf(cause) || cause.text).values()];
+  const groups = [
+    ...Map.groupBy(explained as Required<Explained>[], ({ cause }) => fixOf(cause) || cause.text).values(),
+  ];
   const own = groups.map((group) => causeOf(group, hosts));
   const restated = fixable.map(({ situation }) => situation);
   const open = cases.map(({ situation }) => situation).filter((one) => isSymptom(one) && !restated.includes(one));

@@ -5,7 +5,6 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { RESOURCES } from '../../cluster/kube/kinds.ts';
 import { objectPath } from '../../cluster/kube/resources.ts';
 import { timeOf } from '../../cluster/pods/pod-trouble.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { isErrorLine, withoutHeader } from '../../machines/last-error.ts';
 import { UNTRIED } from '../reports/blame.ts';
 import type { Claim } from '../reports/types.ts';
@@ -32,7 +31,7 @@ export async function eventClaims(kube: KubeClient): Promise<Claims> {
     const { items, metadata } = await kube.list('Event', { fieldSelector, limit: PAGE });
     claims.push(...items.map(claimOfEvent));
     if (!metadata?.continue) return { claims, isPartial: request > 0 };
-    for (const [reason = '', same] of groupBy(items, (one) => one.reason))
+    for (const [reason = '', same] of Map.groupBy(items, (one) => one.reason))
       if (same.length >= PAGE / 10 && /^\w+$/.test(reason)) skipped.add(reason);
   }
   return { claims, isPartial: true };

@@ -4,7 +4,6 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { oneLine } from '../../cluster/pods/pod-trouble.ts';
 import { mapLimit } from '../../core/concurrency.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { scaled } from '../../core/time/time-factor.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -37,12 +36,12 @@ export async function verifyClaims(
   const ofCluster = claims.filter(({ reporter, subject }) => subject === undefined || isOfCluster(reporter));
   const blamed = ofCluster.map((claim) => ({ claim, blame: blameIn(claim.message) }));
   const due = blamed.filter(({ claim, blame }) => isDue(claim, blame, observed.takenAtMs));
-  const causes = groupBy(
+  const causes = Map.groupBy(
     due.toSorted((a, b) => rankOf(a.blame) - rankOf(b.blame) || b.claim.lastMs - a.claim.lastMs),
     ({ claim, blame }) => `${claim.reporter} ${causeOf(claim, blame)}`,
   );
   const checked = await mapLimit([...causes.values()].slice(0, CAUSES), 4, async (same) => {
-    const bySubject = groupBy(same, ({ claim }) => JSON.stringify(claim.subject));
+    const bySubject = Map.groupBy(same, ({ claim }) => JSON.stringify(claim.subject));
     const newest = [...bySubject.values()].flatMap(([first]) => first ?? []).slice(0, SUBJECTS_PER_CAUSE);
     return Promise.all(newest.map(({ claim }) => verify(kube, spec, observed, claim)));
   });

@@ -13,7 +13,6 @@ import {
   sizeOf,
 } from '../../cluster/kube/resources.ts';
 import { mapLimit } from '../../core/concurrency.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { StoredKind } from '../reports/types.ts';
 
@@ -153,7 +152,7 @@ async function averageBytes(
   places: readonly Place[],
 ): Promise<number | undefined> {
   const lengths: number[] = [];
-  for (const [namespace, samples] of groupBy(samplesOf(places), (one) => one.namespace)) {
+  for (const [namespace, samples] of Map.groupBy(samplesOf(places), (one) => one.namespace)) {
     const page = { ...METADATA_ONLY, query: { limit: PAGE } };
     const { items } = await listAt<KubernetesObject>(kube.request, collectionPath(resource, namespace), page);
     for (const name of samples.flatMap(({ share }) => items[Math.floor(share * items.length)]?.metadata?.name ?? [])) {

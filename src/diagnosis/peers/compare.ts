@@ -1,7 +1,6 @@
 // The few things in which a machine differs from its healthy peers. Pure.
 
 import { onMachine } from '../../cluster/advice/next-step.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { masked, secretRanges } from '../../core/secrets/secret-patterns.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
@@ -111,7 +110,7 @@ export function groupsOf(source: TraitSource, own: Profile, peers: readonly Prof
     return deviationOf(sampleOf(own), readablePeers.map(sampleOf)) ?? [];
   });
   found.sort((a, b) => b.trait.weight - a.trait.weight);
-  const byName = groupBy(found, ({ trait }) => trait.partOf ?? trait.text);
+  const byName = Map.groupBy(found, ({ trait }) => trait.partOf ?? trait.text);
   return [...byName].map(([name, deviations]) => ({ source, name, deviations }));
 }
 

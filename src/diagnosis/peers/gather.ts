@@ -4,7 +4,6 @@ import type { Observation } from '../../cluster/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { sharedValue } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
@@ -84,7 +83,7 @@ export function whyUncompared(areas: readonly string[]): readonly string[] {
 /** A few other machines of each role. Nodes are compared only with nodes. */
 export function peersOf(own: MachineSpec, healthy: readonly MachineSpec[]): readonly MachineSpec[] {
   const candidates = healthy.filter((peer) => peer.name !== own.name && isNode(peer) === isNode(own));
-  return [...groupBy(candidates, ({ role }) => role).values()].flatMap((peers) => peers.slice(0, PEERS_PER_ROLE));
+  return [...Map.groupBy(candidates, ({ role }) => role).values()].flatMap((peers) => peers.slice(0, PEERS_PER_ROLE));
 }
 
 /** A profile, or why it cannot be read. */

@@ -3,7 +3,6 @@
 import type { Finding } from '../../cluster/findings/finding.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -20,7 +19,7 @@ export async function hazardNotes(
   except: readonly string[] = [],
 ): Promise<readonly Finding[]> {
   const profiles = await readProfiles(ctx, fleet, observed, healthy, healthy);
-  for (const [gap, machines] of groupBy([...profiles], ([, profile]) => gapOf(profile))) {
+  for (const [gap, machines] of Map.groupBy([...profiles], ([, profile]) => gapOf(profile))) {
     const names = abbreviateNames(machines.map(([name]) => name));
     if (gap !== '') ctx.emit('warning', { text: `the comparison with peers is incomplete for ${names}: ${gap}` });
   }

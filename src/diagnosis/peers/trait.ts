@@ -158,6 +158,5 @@ export function inTurn(...commands: readonly (readonly string[])[]): readonly st
 
 /** Matches an error that has the whole word or path. `before` and `after` are patterns. */
 export function naming(word: string, { before = '', after = '' } = {}): RegExp {
-  const literal = word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
-  return new RegExp(`${before || '(?<![\\w-])'}${literal}(?![\\w-])${after}`);
+  return new RegExp(`${before || '(?<![\\w-])'}${RegExp.escape(word)}(?![\\w-])${after}`);
 }

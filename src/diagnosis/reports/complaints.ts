@@ -4,7 +4,6 @@ import { kubectl } from '../../cluster/admission/admission-fix.ts';
 import { allOf, inspectWith, type NextStep } from '../../cluster/advice/next-step.ts';
 import type { Finding, Situation } from '../../cluster/findings/finding.ts';
 import type { Observation } from '../../cluster/observed.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
@@ -34,7 +33,7 @@ interface Group {
 
 function groupsOf(complaints: readonly Complaint[]): readonly Group[] {
   const keyOf = ({ culprit, reporter, reason }: Complaint) => culprit?.object ?? `${reporter} ${reason}`;
-  return [...groupBy(complaints, keyOf).values()].flatMap((all) => {
+  return [...Map.groupBy(complaints, keyOf).values()].flatMap((all) => {
     // The most telling complaint comes first: Endpoints repeat their EndpointSlices, and a log line names no object.
     const rank = ({ subject, isOfWorkload }: Complaint) =>
       isOfWorkload ? 3 : subject === undefined ? 2 : subject.kind === 'Endpoints' ? 1 : 0;
@@ -70,7 +69,7 @@ function findingOf(group: Group): Situation {
   // The controller manager's log repeats its controllers' events, so log lines count only if there is no event.
   const direct = group.all.filter(({ subject, isOfWorkload }) => !isOfWorkload && (subject || !group.first.subject));
   const repairs = direct.map(stepOf).filter(({ kind }) => kind === 'repair');
-  const said = [...groupBy(direct, (one) => one.reporter)].map(([who, [one]]) => `${who} says: ${one?.message}`);
+  const said = [...Map.groupBy(direct, (one) => one.reporter)].map(([who, [one]]) => `${who} says: ${one?.message}`);
   return {
     id: 'controller-blocked',
     title: `${reporter} cannot do its work${culprit ? `: ${culprit.object} ${culprit.state}` : ''}`,

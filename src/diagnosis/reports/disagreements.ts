@@ -7,7 +7,6 @@ import type { Situation } from '../../cluster/findings/finding.ts';
 import type { MachineInput } from '../../cluster/findings/machine.ts';
 import { alteredFiles, machineInputs } from '../../cluster/findings/machine.ts';
 import type { Observation } from '../../cluster/observed.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { LayoutComponentName } from '../../node/facts/layout.ts';
@@ -65,7 +64,7 @@ function voteOn(
   settingOf: (input: MachineInput) => string | undefined,
 ): Vote | undefined {
   const known = inputs.filter((one) => settingOf(one) !== undefined);
-  const [first, ...others] = [...groupBy(known, settingOf).values()].find((same) => 2 * same.length > voters) ?? [];
+  const [first, ...others] = [...Map.groupBy(known, settingOf).values()].find((same) => 2 * same.length > voters) ?? [];
   const odd = known.filter((one) => one !== first && !others.includes(one));
   return first && odd.length > 0 ? { majority: [first, ...others], odd } : undefined;
 }

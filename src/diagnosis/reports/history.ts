@@ -4,7 +4,6 @@ import { kubectl } from '../../cluster/admission/admission-fix.ts';
 import { inspectWith, type NextStep, onMachine } from '../../cluster/advice/next-step.ts';
 import { type Finding, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
 import type { Observation } from '../../cluster/observed.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { age, count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { scaled } from '../../core/time/time-factor.ts';
@@ -50,20 +49,20 @@ const lastOf = (some: readonly { readonly atMs: number }[]): number => Math.max(
 export function recentEvents(observed: Observation, reports: Reports): readonly RecentEvent[] {
   const isRecent = ({ atMs }: { readonly atMs: number }) => observed.takenAtMs - atMs < HISTORY_MS;
   const exits = [
-    ...groupBy(exitsOf(observed, reports), ({ component, words }) => `${component} ${words}`).values(),
+    ...Map.groupBy(exitsOf(observed, reports), ({ component, words }) => `${component} ${words}`).values(),
   ].map((same) => ({
     atMs: lastOf(same),
     text: `${same[0]?.component} ended on ${abbreviateNames(machinesIn(same))}: ${same[0]?.words}${same.length > machinesIn(same).length ? `, ${same.length} times` : ''}`,
   }));
   const won = [...reports.machines.flatMap(({ elections }) => elections), ...reports.elections].filter(isRecent);
-  const elections = [...groupBy(won, ({ component }) => component)].map(([component, same]) => ({
+  const elections = [...Map.groupBy(won, ({ component }) => component)].map(([component, same]) => ({
     atMs: lastOf(same),
     text: `${component} elected ${same.find(({ atMs }) => atMs === lastOf(same))?.winner}${same.length > 1 ? `, after ${count(same.length - 1, 'other election')}` : ''}`,
   }));
   const booted = reports.machines.map(({ machine, bootMs }) => ({ machine, atMs: bootMs })).filter(isRecent);
   const firstNear = ({ atMs }: { readonly atMs: number }) =>
     booted.find((one) => Math.abs(one.atMs - atMs) < scaled(TOGETHER_MS))?.machine;
-  const boots = [...groupBy(booted, firstNear).values()].map((same) => ({
+  const boots = [...Map.groupBy(booted, firstNear).values()].map((same) => ({
     atMs: lastOf(same),
     text: `${abbreviateNames(same.map(({ machine }) => machine))} booted`,
   }));
@@ -90,7 +89,7 @@ function killsOf(observed: Observation, reports: Reports): readonly (readonly [E
   const sorted = open.toSorted(
     (a, b) => rank(a.component) - rank(b.component) || Number(b.how === 'oom') - Number(a.how === 'oom'),
   );
-  return [...groupBy(sorted, ({ component }) => component).values()] as [Exit, ...Exit[]][];
+  return [...Map.groupBy(sorted, ({ component }) => component).values()] as [Exit, ...Exit[]][];
 }
 
 function isTogether(exits: readonly Exit[]): boolean {
@@ -170,7 +169,7 @@ export function sharedFailures(
 /** Replicas with different errors have different causes. */
 function failingEverywhere(component: string, down: readonly Situation[]): readonly Cause[] {
   const errorOf = ({ lastError }: Situation) => lastError?.text.replace(/\d+/g, '') ?? '';
-  return [...groupBy(down, errorOf).values()].flatMap(([first, ...others]) => {
+  return [...Map.groupBy(down, errorOf).values()].flatMap(([first, ...others]) => {
     if (first === undefined || others.length === 0) return [];
     const same = [first, ...others];
     const { machine: _machine, ...rest } = first;

@@ -14,7 +14,6 @@ import { broken, type Finding, type Situation } from '../../cluster/findings/fin
 import { alteredFiles } from '../../cluster/findings/machine.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
-import { groupBy } from '../../core/group-by.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
@@ -46,7 +45,7 @@ type Group = readonly [Gauge, ...Gauge[]];
 function groupsOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Group[] {
   const full = gaugesOf(spec, observed, reports).filter((one) => worstShareOf(one) >= nearOf(one));
   const sorted = full.sort((a, b) => shareOf(b) - shareOf(a));
-  return [...groupBy(sorted, ({ component, resource }) => `${component} ${resource}`).values()] as [
+  return [...Map.groupBy(sorted, ({ component, resource }) => `${component} ${resource}`).values()] as [
     Gauge,
     ...Gauge[],
   ][];
@@ -234,7 +233,7 @@ export function limitCauses(
 }
 
 function throttling({ throttled }: Reports): readonly Situation[] {
-  return [...groupBy(throttled, ({ name }) => name)].map(([name, levels]) => {
+  return [...Map.groupBy(throttled, ({ name }) => name)].map(([name, levels]) => {
     const schemas = levels[0]?.usersSchemas ?? [];
     const step =
       schemas.length > 0

@@ -1,7 +1,6 @@
 // A Lease has one holder at a time. A candidate may take it when the holder has released it, or has not renewed it for
 // its duration (client-go, tools/leaderelection).
 
-import { groupBy } from '../../core/group-by.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../node/thresholds.ts';
 import { clockStep } from '../faults/clock.ts';
 import { type History, type LeaseValue, leaseOf, type StateRecord } from '../history/history.ts';
@@ -45,7 +44,7 @@ export function checkLeases(history: History): CheckResult {
   const seen = history.states
     .filter(({ what }) => what === 'lease')
     .map((record): Seen => ({ ...leaseOf(record), record }));
-  const leases = groupBy(seen, ({ record }) => record.subject);
+  const leases = Map.groupBy(seen, ({ record }) => record.subject);
   const clocks = clocksOf(history);
   const judged = [...leases.values()].map((ofLease) => judge(ofLease, history.header.originMs, clocks));
   const sum = (of: (judged: Judged) => number) => judged.reduce((total, one) => total + of(one), 0);

@@ -1,5 +1,4 @@
 // At the end every acknowledged element is there, and no element that was never added.
-import { groupBy } from '../../core/group-by.ts';
 import type { FinalRecord, History, OperationRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { operationLine, pluralize, quoted, seconds, toCheckResult } from './evidence.ts';
@@ -22,7 +21,7 @@ interface SetOutcome {
 /** Checks only sets: a register shows just its last value, so the `registers` checker covers registers. */
 export function checkLostWrites(history: History): CheckResult {
   const adds = history.operations.filter(({ name }) => name === 'add');
-  const sets = groupBy(adds, ({ key = '' }) => key);
+  const sets = Map.groupBy(adds, ({ key = '' }) => key);
   const finals = new Map(history.finals.map((final) => [final.key, final]));
   const outcomes = [...sets].flatMap(([key, ofSet]) => {
     const final = finals.get(key);

@@ -1,7 +1,6 @@
 // Registers are linearizable: every read sees the latest write, in an order that agrees with real time. Decided
 // exactly, because no value is written twice: Gibbons and Korach, "Testing Shared Memories", SIAM J. Comput. 26(4),
 // 1997.
-import { groupBy } from '../../core/group-by.ts';
 import type { FinalRecord, History, OperationRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { probingEnd } from '../judging/windows.ts';
@@ -105,7 +104,7 @@ interface Zone {
 
 function staleReads(register: Register): readonly Anomaly[] {
   const { key, initial, writes } = register;
-  const reads = groupBy(
+  const reads = Map.groupBy(
     register.reads.filter((read) => impossibleRead(register, read).length === 0),
     ({ value = null }) => value,
   );

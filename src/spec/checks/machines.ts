@@ -1,4 +1,3 @@
-import { groupBy } from '../../core/group-by.ts';
 import { invalid, type SpecFinding, warning } from '../problem.ts';
 import { isQualifiedName, parseMemory } from '../syntax.ts';
 import { type CheckedMachine, driversOf, listNames, MACHINES_FIELD, type SpecView } from './view.ts';
@@ -16,7 +15,7 @@ export function* checkDrivers({ machines }: SpecView): Iterable<SpecFinding> {
         at: 'key',
       });
   }
-  const used = groupBy(
+  const used = Map.groupBy(
     machines.filter(({ driver }) => driver !== undefined),
     ({ driver }) => driver,
   );

@@ -1,6 +1,5 @@
 // The number of machines in each role, and their zones.
 
-import { groupBy } from '../../core/group-by.ts';
 import { count as counted } from '../../core/terminal/format.ts';
 import { DEFAULTS } from '../defaults.ts';
 import { SHUTDOWN_DELAY_FLAG } from '../network/balancer-timing.ts';
@@ -87,7 +86,7 @@ export function* checkZones(view: SpecView): Iterable<SpecFinding> {
   const members = controlPlanesOf(view);
   const { length: count } = members;
   if (!view.areRolesKnown || count < 3 || count % 2 === 0) return;
-  const zones = groupBy(members, (machine) => machine.draft.zone ?? undefined);
+  const zones = Map.groupBy(members, (machine) => machine.draft.zone ?? undefined);
   for (const [zone, inside] of zones) {
     if (zone === undefined || inside.length <= failureTolerance(count)) continue;
     const left = count - inside.length;
@@ -180,7 +179,7 @@ function* checkDetection(view: SpecView): Iterable<SpecFinding> {
 
 function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }: SpecView): Iterable<SpecFinding> {
   const planes = machines.filter(({ role }) => role === 'control-plane');
-  const zonesOf = (group: readonly CheckedMachine[]) => groupBy(group, ({ draft }) => draft.zone ?? undefined);
+  const zonesOf = (group: readonly CheckedMachine[]) => Map.groupBy(group, ({ draft }) => draft.zone ?? undefined);
   const [zone, ...others] = zonesOf(balancers).keys();
   if (zone === undefined || others.length > 0 || zonesOf(planes).size < 2) return;
   const message =

@@ -11,7 +11,6 @@ import { binaryRecipes, recipesOfImage } from '../../../src/artifacts/recipes/re
 import type { OpenPgpKey } from '../../../src/artifacts/signatures/openpgp.ts';
 import { type FileSigning, type KeylessSigner, signerOfImage } from '../../../src/artifacts/signatures/signers.ts';
 import type { Artifact, ImageArtifact } from '../../../src/artifacts/types.ts';
-import { groupBy } from '../../../src/core/group-by.ts';
 import type { PinnedVersions } from '../../../src/spec/versions/pinned-versions.ts';
 import { newOpenPgpKey } from '../artifacts/openpgp.ts';
 import { digestOf, TYPES } from '../artifacts/registry.ts';
@@ -111,7 +110,7 @@ async function publishFiles(
     const recipes = binaryRecipes(kubernetesVersion, architecture, 'linux', pins).filter((recipe) =>
       artifacts.some(({ kind, name }) => kind === 'binary' && name === recipe.name),
     );
-    for (const group of groupBy(recipes, ({ release }) => release?.url ?? '').values()) {
+    for (const group of Map.groupBy(recipes, ({ release }) => release?.url ?? '').values()) {
       const [first] = group;
       if (first?.release === undefined) continue;
       const { url, checksumUrl, entry, signing } = first.release;

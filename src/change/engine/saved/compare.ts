@@ -1,5 +1,4 @@
 // Where a plan goes beyond a saved one. Fewer steps are no difference, so that an interrupted run can continue. Pure.
-import { groupBy } from '../../../core/group-by.ts';
 import type { SavedPlan, SavedStep } from './file.ts';
 
 export interface Moment {
@@ -29,8 +28,8 @@ export function stepDifferences(
   now: readonly SavedStep[],
   moment: Moment,
 ): readonly string[] {
-  const byId = groupBy(saved, ({ id }) => id);
-  const byMachine = groupBy(saved, ({ machine }) => machine ?? '');
+  const byId = Map.groupBy(saved, ({ id }) => id);
+  const byMachine = Map.groupBy(saved, ({ machine }) => machine ?? '');
   return now.flatMap((step) => {
     const near = byMachine.get(step.machine ?? '') ?? [];
     const isAwaited = moment.isRunning || (step.machine === undefined ? saved : near).length > 0;

@@ -1,7 +1,6 @@
 // Merges the machines' settings into cluster.yaml: shared ones, per-machine ones and conflicts. Pure.
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../../core/errors.ts';
-import { groupBy } from '../../../core/group-by.ts';
 import { parseSpec } from '../../../spec/load.ts';
 import { assignment } from '../../../spec/mistakes/fixes.ts';
 import { formatPath, type SpecPath, type SpecProblem } from '../../../spec/problem.ts';
@@ -52,9 +51,11 @@ export function mergeChanges(
   const left = translated.flatMap(({ change: { machine, path: file }, rest }) =>
     rest.map((part): UnimportedChange => ({ ...part, machine, file })),
   );
-  const inForce = [...groupBy(found, ({ machine, path }) => `${machine} ${formatPath(path)}`).values()].map(winnerOf);
+  const inForce = [...Map.groupBy(found, ({ machine, path }) => `${machine} ${formatPath(path)}`).values()].map(
+    winnerOf,
+  );
   const winners = inForce.flatMap(({ winner }) => winner);
-  const groups = [...groupBy(winners, ({ path }) => formatPath(path)).values()];
+  const groups = [...Map.groupBy(winners, ({ path }) => formatPath(path)).values()];
   const merged = groups.map((group) => mergeGroup(spec, names, group, text));
   const wanted = merged.flatMap(({ settings }) => settings).filter((one) => !isWritten(text, one));
   // Apply whole maps first, so that they do not overwrite single keys.

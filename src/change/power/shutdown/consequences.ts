@@ -9,7 +9,6 @@ import type { V1Pod } from '../../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { hasEnded, livePods, podName } from '../../../cluster/pods/pods.ts';
 import type { Context } from '../../../core/context.ts';
-import { groupBy } from '../../../core/group-by.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { abbreviateNames, shellJoin } from '../../../core/text.ts';
 
@@ -47,7 +46,7 @@ export function coldStartObstacles(recording: Recording): readonly string[] {
   const blocked = effects.filter(({ cause }) => cause === 'webhook-deadlock');
   const texts = [
     ...unseen.map(({ why }) => `whether the cluster starts again is unknown: ${why}`),
-    ...[...groupBy(blocked, ({ why }) => why)].map(([why, same]) => {
+    ...[...Map.groupBy(blocked, ({ why }) => why)].map(([why, same]) => {
       const names = new Set(same.map(({ subject }) => `${subject.namespace}/${subject.name}`));
       const verb = same.some(({ outcome }) => outcome === 'stays-down') ? 'will' : 'may';
       return `${abbreviateNames([...names])} ${verb} not start again: ${why}`;

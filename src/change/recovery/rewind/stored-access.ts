@@ -5,7 +5,6 @@ import { GROUP_PREFIX, grantIn } from '../../../cluster/kube/access/access.ts';
 import { TOKEN_PREFIX } from '../../../cluster/kube/access/tokens.ts';
 import type { Context } from '../../../core/context.ts';
 import { protobufMap, protobufText } from '../../../core/formats/protobuf.ts';
-import { groupBy } from '../../../core/group-by.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { keysBelow } from './older-api.ts';
 
@@ -37,7 +36,7 @@ export async function readStoredAccess(prefix: string, read: ReadValues): Promis
   const bindings = [`${prefix}/rolebindings/`, `${prefix}/clusterrolebindings/${GROUP_PREFIX}`];
   const tokenKeys = `${prefix}/secrets/kube-system/${TOKEN_PREFIX}`;
   const values = await read([...bindings, tokenKeys, identityKey(prefix)]);
-  const named = (isMeant: (key: string) => boolean) => [...groupBy([...values.keys()].filter(isMeant), nameOf)];
+  const named = (isMeant: (key: string) => boolean) => [...Map.groupBy([...values.keys()].filter(isMeant), nameOf)];
   const messageOf = (key = '') => storedMessage(values.get(key) ?? Buffer.alloc(0));
   const grants = named((key) => nameOf(key).startsWith(GROUP_PREFIX)).flatMap(([name, keys]) => {
     // Of bindings that are encrypted at rest, only the name is known.

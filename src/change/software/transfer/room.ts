@@ -2,7 +2,6 @@
 import { parseDocument } from 'yaml';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import { groupBy } from '../../../core/group-by.ts';
 import { bytes } from '../../../core/terminal/format.ts';
 import { shellJoin } from '../../../core/text.ts';
 import type { Machine } from '../../../machines/machine.ts';
@@ -46,7 +45,7 @@ export async function requireRoom(
     : [0, 0];
   const placed = disks.map((disk, index) => ({ disk, sizeBytes: needs[index]?.sizeBytes ?? 0 }));
   // One file system can have several devices and mount points, but has one size.
-  for (const [sizeBytes, group] of groupBy(placed, ({ disk }) => disk.sizeBytes)) {
+  for (const [sizeBytes, group] of Map.groupBy(placed, ({ disk }) => disk.sizeBytes)) {
     const { freeBytes, mountPoint } = group
       .map(({ disk }) => disk)
       .reduce((a, b) => (b.freeBytes < a.freeBytes ? b : a));

@@ -98,10 +98,7 @@ async function connect(ctx: Context, from: Site, to: Site, pass: Pass, report?: 
   const options = { stdin: await peerCredentials(PEER_NAME), timeoutMs: 0 };
   const stop = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
-  let onListening = (): void => {};
-  const listening = new Promise<void>((resolve) => {
-    onListening = resolve;
-  });
+  const { promise: listening, resolve: onListening } = Promise.withResolvers<void>();
   const serving = from.host.exec(own, argvOf(from, 'serve', from.host.address, to.host.address), {
     ...options,
     onOutput: byLine((line) => line.includes('listening on') && onListening()),

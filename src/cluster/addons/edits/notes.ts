@@ -1,5 +1,4 @@
 // What `plan`, `health` and `diagnose` say of edited objects, whether a check fails or not.
-import { groupBy } from '../../../core/group-by.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import type { Finding } from '../../findings/finding.ts';
 import type { Observation } from '../../observed.ts';
@@ -13,7 +12,7 @@ export function editNotes({ inspection }: Observation): readonly Finding[] {
   const { edits = [], unchecked = [] } = inspection?.edits ?? {};
   return [
     ...edits.filter(({ changed }) => changed.length > 0).map(editNote),
-    ...[...groupBy(unchecked, ({ why }) => why)].map(([why, objects]) =>
+    ...[...Map.groupBy(unchecked, ({ why }) => why)].map(([why, objects]) =>
       uncheckedNote(abbreviateNames(objects.map(({ key }) => objectName(key))), why),
     ),
   ];

@@ -1,6 +1,5 @@
 // How full MetalLB's pools are. They are counted from the Services, because a stuck controller updates no status.
 
-import { groupBy } from '../../../core/group-by.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import { type AddressRange, parseRange } from '../../../spec/network/address-range.ts';
 import { parseIPv4 } from '../../../spec/network/cidr.ts';
@@ -61,7 +60,7 @@ function sizeOf({ first, last }: AddressRange, skipsEnds: boolean): number {
 }
 
 export function usedUp({ used, limit, ranges, holders }: PoolUse, waiting: readonly V1Service[]): AddonProblem {
-  const namespaces = [...groupBy(holders, ({ metadata }) => metadata?.namespace)]
+  const namespaces = [...Map.groupBy(holders, ({ metadata }) => metadata?.namespace)]
     .sort(([, a], [, b]) => b.length - a.length)
     .map(([namespace, own]) => `${namespace} (${own.length})`);
   return {

@@ -1,6 +1,5 @@
 // The paths to the API that need no shared load balancer: each node's own, and DNS records for other clients.
 
-import { groupBy } from '../../../core/group-by.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import { NODE_BALANCER_UNIT } from '../../../node/load-balancers/node-balancer.ts';
 import { NODE_BALANCER } from '../../../spec/network/node-api.ts';
@@ -58,7 +57,7 @@ function faultsOf(spec: ClusterSpec, observed: Observation): readonly SharedFaul
     const fault = faultOn(spec, observed, name);
     return fault === undefined ? [] : { ...fault, name };
   });
-  return [...groupBy(faults, ({ what }) => what)].map(([what, same]) => ({
+  return [...Map.groupBy(faults, ({ what }) => what)].map(([what, same]) => ({
     what: `the load balancer on ${abbreviateNames(same.map(({ name }) => name))} ${what}`,
     next: allOf(same.flatMap(({ next }) => next ?? [])),
     targets: same[0]?.targets,

@@ -1,7 +1,6 @@
 // Finds configuration that works now but will break at the machine's next reboot.
 
 import { join, relative } from 'node:path/posix';
-import { groupBy } from '../../../core/group-by.ts';
 import { abbreviateNames, shellJoin, shellQuote } from '../../../core/text.ts';
 import { componentsOn, pathsOf } from '../../../node/catalogue.ts';
 import { damagedBinaries, type MachineFacts } from '../../../node/facts/facts.ts';
@@ -215,9 +214,9 @@ export function bootNotes(spec: ClusterSpec, { machines }: Observation): readonl
     return risks.map((risk) => ({ ...risk, name: machine.name }));
   });
   const namesOf = (some: Readonly<typeof found>) => [...new Set(some.map(({ name }) => name))];
-  return [...groupBy(found, ({ what }) => what)].map(([what, risks]) => {
+  return [...Map.groupBy(found, ({ what }) => what)].map(([what, risks]) => {
     // A line's number or a disk's name can differ between machines.
-    const commands = [...groupBy(risks, ({ fix }) => JSON.stringify(fix)).values()].flatMap((same) => {
+    const commands = [...Map.groupBy(risks, ({ fix }) => JSON.stringify(fix)).values()].flatMap((same) => {
       const fix = same[0]?.fix ?? [];
       return typeof fix === 'string' ? fix : fix.length === 0 ? [] : onMachines(namesOf(same), ...fix);
     });

@@ -3,7 +3,6 @@
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { messageOf } from '../../../core/errors.ts';
-import { groupBy } from '../../../core/group-by.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { abbreviateNames, firstLine } from '../../../core/text.ts';
 import { throwIfAborted } from '../../../core/time/wait.ts';
@@ -70,7 +69,7 @@ export async function displacedNetworkNotes(
   });
   const outputs = await runWhere(ctx, fleet, observed, [podRetry, tcpTimeouts], script);
   const displaced = outputs.filter(({ lines: [, state] }) => state === 'unchained' || state === 'unused');
-  const notes = [...groupBy(displaced, ({ lines: [network = ''] }) => network)].map(([network, same]): Finding => {
+  const notes = [...Map.groupBy(displaced, ({ lines: [network = ''] }) => network)].map(([network, same]): Finding => {
     const [name, ...path] = network.split(' ');
     const verb = same.some(({ lines: [, state] }) => state === 'unchained') ? 'do' : 'may';
     return {
@@ -108,7 +107,7 @@ function runWhere(
 
 function failures(outputs: readonly NodeOutput[], what: string): readonly string[] {
   const failed = outputs.filter(({ error }) => error !== undefined);
-  return [...groupBy(failed, ({ error = '' }) => error)].map(
+  return [...Map.groupBy(failed, ({ error = '' }) => error)].map(
     ([error, same]) => `${abbreviateNames(nodesOf(same))}: cannot check ${what}: ${error}`,
   );
 }

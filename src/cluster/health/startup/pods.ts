@@ -1,6 +1,5 @@
 // The pods that are on their way after a node has started, as opposed to those that waiting does not help.
 
-import { groupBy } from '../../../core/group-by.ts';
 import { scaled } from '../../../core/time/time-factor.ts';
 import type { V1ContainerStatus, V1ObjectMeta, V1Pod } from '../../kube/api-types.ts';
 import type { KubeClient } from '../../kube/client.ts';
@@ -53,7 +52,7 @@ export function hasJustBecomeReady(pod: V1Pod, nowMs: number): boolean {
 
 /** Workloads whose controller has yet to create pods, as after a webhook's outage. Throws the errors of KubeClient. */
 export async function workloadsLackingPods(kube: KubeClient, pods: readonly V1Pod[]): Promise<readonly string[]> {
-  const byWorkload = groupBy(pods, (pod) => {
+  const byWorkload = Map.groupBy(pods, (pod) => {
     const workload = workloadOf(pod);
     return workload === undefined ? '' : describeWorkload(workload);
   });
