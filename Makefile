@@ -150,7 +150,7 @@ node_modules/.ready: package-lock.json
 	npm ci --ignore-scripts --no-audit --no-fund
 	@touch $@
 
-# Sphinx needs Python 3.11 or newer.
+# The pinned packages need Python 3.15.
 site/.venv/.ready: site/requirements.txt
 	@python3 -m venv site/.venv || { echo 'site: to install what Python lacks, run: apt install python3-venv' >&2; exit 1; }
 	@site/.venv/bin/pip install --quiet --disable-pip-version-check --require-hashes -r $<

@@ -1,5 +1,5 @@
 // Starts program.js, which is beside this file in the bundle. Compiling it costs more than a short command does, so
-// V8's compiled code is kept between runs. module.enableCompileCache does the same, but only from Node.js 22.
+// V8's compiled code is kept between runs. module.enableCompileCache keeps only what is compiled at load.
 import {
   closeSync,
   fstatSync,
