@@ -55,7 +55,7 @@ jobs:
       TARGET: ${{ matrix.target }}
     steps:
       - name: Install what the README asks for
-        run: apt-get update -q && apt-get install -y -q ca-certificates git make
+        run: apt-get update -q && apt-get install -y -q ca-certificates git make libatomic1
       - uses: actions/checkout@v4
         with:
           # The upgrade tests build an earlier commit.

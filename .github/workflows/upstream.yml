@@ -32,7 +32,7 @@ jobs:
       NO_COLOR: "1"
     steps:
       - name: Install what the README asks for
-        run: apt-get update -q && apt-get install -y -q ca-certificates git make
+        run: apt-get update -q && apt-get install -y -q ca-certificates git make libatomic1
       - uses: actions/checkout@v4
         with:
           persist-credentials: false

@@ -24,8 +24,9 @@ interface Running {
 }
 
 /**
- * Returns a node binary that needs only libatomic, and the C++ library that apt needs too. If the distribution has split
- * Node.js into shared libraries, downloads the official build. Throws an Error with a short reason, ABORTED, DISK_FULL.
+ * Returns a node binary that needs only libatomic, and the C++ library that apt needs too. If the distribution has
+ * split Node.js into shared libraries, downloads the official build.
+ * Throws an Error with a short reason, ABORTED, DISK_FULL.
  */
 export async function nodeRuntime(
   ctx: Context,

@@ -34,6 +34,11 @@ export const LOCAL_DIFFERENCES = {
     ssh: "quorate also syncs the host's file systems after each step",
     reason: 'a sync of the shared disk waits for the writes of all other programs',
   },
+  sshd: {
+    local: 'sshd is off',
+    ssh: 'quorate sets the OOM policy of sshd',
+    reason: 'quorate enters a container directly',
+  },
   checks: {
     local: '`quorate doctor` checks CPU, memory, disk and kernel once, on this host',
     ssh: 'it checks them on every host',

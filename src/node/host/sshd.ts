@@ -1,3 +1,4 @@
+import { differsIn } from '../../spec/local-differences.ts';
 import { type Component, PLACEMENTS, unitPath } from '../component.ts';
 import { textFile } from '../file.ts';
 
@@ -9,7 +10,7 @@ export const sshdOomPolicy: Component = {
   part: 'host',
   what: 'OOM policy of sshd',
   about: 'Keeps sshd running when the OOM killer ends a login.',
-  runsOn: { name: `${PLACEMENTS.all.name} over SSH`, has: (_spec, machine) => machine.driver === 'ssh' },
+  runsOn: { name: `${PLACEMENTS.all.name} over SSH`, has: (_spec, machine) => !differsIn('sshd', machine) },
   files: [textFile(`${unitPath('ssh.service')}.d/20-quorate-oom.conf`, () => DROP_IN)],
   change: 'in place',
   isAuxiliary: true,

@@ -23,10 +23,10 @@ const SPECS: readonly ClusterSpec[] = [
 const serviceOf = (path: string): string | undefined =>
   new RegExp(`^${UNITS_DIR}/([^/]+\\.service)(\\.d/|$)`).exec(path)?.[1];
 
-/** nftables.service is the host's: quorate only follows it. */
+/** nftables.service and ssh.service are the host's: quorate neither starts nor stops them. */
 export const SERVICES: readonly string[] = [
   ...new Set(CATALOGUE.flatMap(({ files }) => files.flatMap(({ path }) => serviceOf(path) ?? []))),
-].filter((name) => name !== 'nftables.service');
+].filter((name) => !['nftables.service', 'ssh.service'].includes(name));
 
 /** The text of the service on each kind of machine that has it. */
 export function textsOf(service: string): readonly string[] {

@@ -48,6 +48,8 @@ beforeAll(async () => {
 });
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'upgrade-'));
+  // Releases that this host has pulled would be listed too.
+  vi.stubEnv('QUORATE_CACHE_DIR', join(dir, 'cache'));
   const file = join(dir, 'cluster.yaml');
   writeFileSync(file, FILE);
   spec = { ...DEMO, file };
