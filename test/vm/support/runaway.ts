@@ -31,7 +31,7 @@ done`);
   const isKilled = () => vm.must(`${kills} | grep -E '${ofRunaway}'`);
   await until('the kernel has killed the runaway', isKilled, { ...VM_DEADLINE, everyMs: 15_000 });
   await vm.must(`echo 0 > ${KEEP_PAGES_MS}`);
-  const journal = `journalctl --boot --quiet ${units.map((unit) => `--unit ${unit}`).join(' ')} | grep -i oom || true`;
+  const journal = `journalctl --boot --quiet ${units.map((unit) => `--unit ${unit}`).join(' ')} | grep 'OOM killer' || true`;
   process.stdout.write(`${before}\n${await vm.must(kills)}\n${await vm.must(journal)}\n`);
   expect(await processes()).toBe(before);
 }
