@@ -23,7 +23,7 @@ async function runSeries(ctx: Context, options: BenchOptions, series: Series): P
   if (write) await requireQuietHost(ctx);
   for (const version of series.versions) {
     say(`getting Kubernetes ${version}`);
-    writeClusterFile(benchCluster({ version, cni: options.cni }).yaml);
+    writeClusterFile(benchCluster({ version, cni: series.cni }).yaml);
     await runQuorate(ctx, ['artifacts', 'pull']);
   }
   const results = new Map<string, readonly Measured[]>();
@@ -37,31 +37,25 @@ async function runSeries(ctx: Context, options: BenchOptions, series: Series): P
       // After each column, so that an interrupted run keeps what it has measured.
       for (const part of parts.filter((one) => PARTS_WITH_TABLE.includes(one))) {
         const page = readFileSync(PAGE, 'utf8');
-        const text = tableOf(series, options, results, part, aroundGenerated(page, part)[1]);
+        const text = tableOf(series, results, part, aroundGenerated(page, part)[1]);
         writeFileSync(PAGE, replaceGenerated(page, text, part));
       }
     }
   }
   for (const part of new Set(columns.flatMap(({ parts }) => parts)))
-    process.stdout.write(`\n${tableOf(series, options, results, part)}\n\n`);
+    process.stdout.write(`\n${tableOf(series, results, part)}\n\n`);
 }
 
-function tableOf(
-  { columns, versions }: Series,
-  { cni }: BenchOptions,
-  results: Results,
-  part: Part,
-  former = '',
-): string {
+function tableOf({ columns, versions, cni }: Series, results: Results, part: Part, former = ''): string {
   const titles = columns.filter(({ parts }) => parts.includes(part)).map(({ title }) => title);
-  const [network, flag] = cni === 'cilium' ? [' with Cilium', ' --cni cilium'] : ['', ''];
+  const network = cni === 'cilium' ? ' with Cilium' : '';
   const fresh = titles.flatMap((title) => {
     const rounds = results.get(title)?.map((measured) => measured[part] ?? {});
     if (rounds === undefined) return [];
     const method = `${count(rounds.length, 'round')}. Kubernetes ${versions.join(' to ')}${network}. ${describeSetup()}.`;
     return [[title, { method, cells: cellsOf(rounds) }]];
   });
-  return renderTable(`make bench ARGS="--only ${part}${flag}"`, titles, Object.fromEntries(fresh), parseTable(former));
+  return renderTable(`make bench ARGS="--only ${part}"`, titles, Object.fromEntries(fresh), parseTable(former));
 }
 
 const controller = new AbortController();

@@ -27,7 +27,8 @@ export const PARTS_WITH_TABLE: readonly Part[] = PARTS.filter(
 );
 const USED_SIZES = [0, 5 * USUAL_PODS].join();
 const TOOLS = ['stock', 'tuned', 'quorate'] as const;
-const POD_NETWORKS = ['flannel', 'cilium'] as const;
+/** The first is the default of hosts over SSH. */
+const POD_NETWORKS = ['cilium', 'flannel'] as const;
 
 export interface BenchOptions {
   readonly help: boolean;
@@ -54,7 +55,8 @@ Measures quorate and kubeadm on local machines, and rewrites ${PAGE}. Needs root
   --rounds N       default 3
   --tool COLUMNS   some of ${TOOLS.join(',')}; stock and tuned are kubeadm.
                    Other columns stay if their hardware is the same
-  --cni NAME       the pod network of all columns: ${POD_NETWORKS.join(' (default) or ')}
+  --cni NAME       the pod network of build, idle, outages, applications and upgrade:
+                   cilium (default), or flannel, which implies --no-write. Other parts run flannel
   --from VERSION   where the part upgrade starts (default ${PREVIOUS_MINOR}); implies --no-write
   --peer DIR       compare with another checkout of quorate instead of kubeadm; implies --no-write
   --machines LIST  cluster sizes of the part size (default 30)
@@ -70,7 +72,7 @@ const FLAGS = {
   rounds: { type: 'string', default: '3' },
   only: { type: 'string', default: PARTS.join(',') },
   tool: { type: 'string', default: TOOLS.join(',') },
-  cni: { type: 'string', default: 'flannel' },
+  cni: { type: 'string', default: POD_NETWORKS[0] },
   peer: { type: 'string' },
   from: { type: 'string', default: PREVIOUS_MINOR },
   machines: { type: 'string', default: '30' },
@@ -95,7 +97,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       machines: sizes('--machines', values.machines),
       hosts: sizes('--hosts', values.hosts),
       pods: values.pods.split(',').map((text) => whole('--pods', text, 0, 100 * USUAL_PODS)),
-      write: !values['no-write'] && values.from === PREVIOUS_MINOR && !values.peer,
+      write: !values['no-write'] && values.from === PREVIOUS_MINOR && values.cni === POD_NETWORKS[0] && !values.peer,
     };
   } catch (cause) {
     throw new QuorateError('USAGE', messageOf(cause), { hint: 'list the options: make bench ARGS=--help' });

@@ -36,6 +36,7 @@ interface Column {
 /** Columns that take turns in each round. */
 export interface Series {
   readonly versions: readonly string[];
+  readonly cni?: Tool['cni'];
   readonly columns: readonly Column[];
 }
 
@@ -49,7 +50,8 @@ const TITLES: Readonly<Record<Tool['name'], string>> = {
 export function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
   const { peer, from, cni } = options;
   const rivals = peer ? [quorateOf('peer', peer)] : [stockKubeadm, tunedKubeadm];
-  const tools = [...rivals, quorate].map((tool): Tool => ({ ...tool, cni }));
+  const tools = [...rivals, quorate];
+  const withNetwork = tools.map((tool): Tool => ({ ...tool, cni }));
   const launchers = tools.filter(({ program }) => program);
   const about = ({ name }: Tool) => ({ title: TITLES[name], isLeftOut: !peer && !options.tools.includes(name) });
   const alone = (part: Part, some: readonly Tool[], measure: typeof measureDaily, versions = [VERSION]): Series => ({
@@ -75,10 +77,10 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
     measure: (parts) => onOneCluster(ctx, tool, parts),
   });
   return [
-    { versions: [VERSION], columns: tools.map(shared) },
+    { versions: [benchCluster({ cni }).spec.kubernetesVersion], cni, columns: withNetwork.map(shared) },
     alone('heartbeats', launchers, measureHeartbeats),
     alone('daily', launchers, measureDaily),
-    alone('upgrade', tools, (...on) => measureUpgrade(...on, from), [from, VERSION]),
+    { ...alone('upgrade', withNetwork, (...on) => measureUpgrade(...on, from), [from, VERSION]), cni },
     sized('size', 'machine', options.machines, measureMachines),
     sized('ssh', 'host', options.hosts, measureHosts),
     alone(

@@ -1,5 +1,6 @@
 // The clusters of the benchmark. Each is what `quorate init` writes, and names only what differs.
 import { supportedKubernetesVersions } from '../src/artifacts/catalog.ts';
+import { withTestedRelease } from '../src/artifacts/releases/upstream-ranges.ts';
 import { parseSpec } from '../src/spec/load.ts';
 import type { ClusterSpec } from '../src/spec/types.ts';
 import { type Differences, fromInit } from '../test/support/clusters.ts';
@@ -23,6 +24,7 @@ export interface BenchCluster {
 }
 
 export interface BenchClusterOptions {
+  /** Default: the release that `init` chooses for the pod network. */
   readonly version?: string;
   /** Of the endpoint. */
   readonly port?: number;
@@ -43,7 +45,13 @@ export interface BenchClusterOptions {
 
 /** Throws SPEC_INVALID, USAGE. */
 export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
-  const { version = VERSION, port, machines = 5, keyPath, isDemo, hasGateway, name, alone, more = {} } = options;
+  const render = (version: string) => clusterYaml(options, version);
+  const yaml = options.version === undefined ? withTestedRelease(render) : render(options.version);
+  return { yaml, spec: parseSpec(yaml, 'cluster.yaml').spec };
+}
+
+function clusterYaml(options: BenchClusterOptions, version: string): string {
+  const { port, machines = 5, keyPath, isDemo, hasGateway, name, alone, more = {} } = options;
   const text = fromInit(
     {
       name: keyPath === undefined ? 'quorate-bench' : 'quorate-bench-ssh',
@@ -63,6 +71,5 @@ export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
     },
     more,
   );
-  const yaml = text.replaceAll('ssh: { host:', `ssh: { user: root, keyPath: ${JSON.stringify(keyPath)}, host:`);
-  return { yaml, spec: parseSpec(yaml, 'cluster.yaml').spec };
+  return text.replaceAll('ssh: { host:', `ssh: { user: root, keyPath: ${JSON.stringify(keyPath)}, host:`);
 }

@@ -12,7 +12,7 @@ import { whileWriting } from '../writers.ts';
 import { buildCluster } from './build.ts';
 
 export function measureUpgrade(ctx: Context, tool: Tool, version: string): Promise<Figures> {
-  const to = benchCluster(tool).spec;
+  const to = benchCluster({ ...tool, version: VERSION }).spec;
   const from = benchCluster({ ...tool, version });
   const measure = async (fleet: Api['fleet']): Promise<Figures> => {
     await buildCluster(ctx, fleet, tool);

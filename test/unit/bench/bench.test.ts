@@ -101,9 +101,14 @@ describe('a run of one column', () => {
   });
 });
 
-it('any choice of columns is written, and no other upgrade than that of the page', () => {
-  const options = [[], ['--only', 'upgrade'], ['--tool', 'quorate'], ['--no-write'], ['--from', PREVIOUS_PATCH]];
-  expect(options.map((args) => parseOptions(args).write)).toEqual([true, true, true, false, false]);
+it('any choice of columns is written, and no other upgrade or pod network than that of the page', () => {
+  const isWritten = (args: readonly string[]) => parseOptions(args).write;
+  expect([[], ['--only', 'upgrade'], ['--tool', 'quorate']].map(isWritten)).toEqual([true, true, true]);
+  expect([['--no-write'], ['--from', PREVIOUS_PATCH], ['--cni', 'flannel']].map(isWritten)).toEqual([
+    false,
+    false,
+    false,
+  ]);
 });
 
 it.each([

@@ -2,11 +2,15 @@ import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { tunedKubeadm } from '../../../bench/kubeadm.ts';
 import { tunedBalancerFiles, tunedConfiguration } from '../../../bench/kubeadm-tuning.ts';
+import { parseOptions } from '../../../bench/options.ts';
+import { quorate } from '../../../bench/quorate.ts';
 import { benchCluster } from '../../../bench/spec.ts';
+import { withTestedRelease } from '../../../src/artifacts/releases/upstream-ranges.ts';
 import { podNetworkYaml } from '../../../src/lab/kubeadm/commands.ts';
 import { initConfig } from '../../../src/lab/kubeadm/config.ts';
 import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH } from '../../../src/node/paths.ts';
-import { demoSpec } from '../../../src/spec/init.ts';
+import { demoSpec, renderClusterYaml } from '../../../src/spec/init.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
 import { nodeTimingsOf } from '../../../src/spec/settings/node-timings.ts';
 import { fileOf, machineOf, makeFacts } from '../node/helpers.ts';
 
@@ -22,6 +26,17 @@ it("quorate's cluster is that of init", () => {
 it("with Cilium, kubeadm's cluster gets quorate's Cilium and no flannel", () => {
   const manifest = podNetworkYaml(benchCluster({ ...tunedKubeadm, cni: 'cilium' }).spec);
   expect([manifest.includes('cilium-operator'), manifest.includes('kube-flannel')]).toEqual([true, false]);
+});
+
+it('with Cilium, both tools get the release that init chooses for hosts over SSH', () => {
+  const { kubernetesVersion, networking } = parseSpec(
+    withTestedRelease((version) => renderClusterYaml({ driver: 'ssh', kubernetesVersion: version })),
+    'cluster.yaml',
+  ).spec;
+  const { cni } = parseOptions([]);
+  expect(cni).toBe(networking.cni);
+  for (const tool of [tunedKubeadm, quorate])
+    expect(benchCluster({ ...tool, cni }).spec.kubernetesVersion).toBe(kubernetesVersion);
 });
 
 it('the largest cluster has valid addresses, also over SSH', () => {
