@@ -23,18 +23,29 @@ export function etcdctl(...args: readonly string[]): readonly string[] {
   return scaledFlags([...BUILT_ETCDCTL, '--dial-timeout=2s', '--command-timeout=5s', BUILT_ENDPOINT, ...args]);
 }
 
-/** `off`: addresses of machines without power, for whose members nobody needs to wait. */
+/** By machine, the error of a reading that has timed out. */
+export type EtcdTimeouts = Map<string, unknown>;
+
+/**
+ * `off`: addresses of machines without power, for whose members nobody needs to wait. Readings that share `timeouts`
+ * wait for each machine's timeout only once.
+ */
 export function readEtcd(
   ctx: Context,
   machines: readonly Machine[],
   off: readonly string[] = [],
+  timeouts: EtcdTimeouts = new Map(),
 ): Promise<ObservedEtcd> {
-  return firstResponse(
-    ctx,
-    machines,
-    (own, machine) => readEtcdFrom(own, machine, off),
-    (errors) => unavailable(machines, errors),
-  );
+  const read = async (own: Context, machine: Machine): Promise<ObservedEtcd> => {
+    if (timeouts.has(machine.name)) throw timeouts.get(machine.name);
+    try {
+      return await readEtcdFrom(own, machine, off);
+    } catch (error) {
+      if (isTimeout(error) && !own.signal.aborted) timeouts.set(machine.name, error);
+      throw error;
+    }
+  };
+  return firstResponse(ctx, machines, read, (errors) => unavailable(machines, errors));
 }
 
 /** Where etcd is a service, hosts may have no etcdctl before the adoption. A retry cannot help then. */
@@ -82,15 +93,17 @@ export function endpointStatusArgv(urls: readonly string[]): readonly string[] {
   return ['sh', '-c', script, 'status', ...urls];
 }
 
+export function isAtAny(url: string, addresses: readonly string[]): boolean {
+  return addresses.some((address) => url.includes(`//${address}:`));
+}
+
 /** Members, their own status, and alarms, as one member sees them. */
 async function readEtcdFrom(ctx: Context, machine: Machine, off: readonly string[]): Promise<ObservedEtcd> {
   const options = { timeoutMs: COMMAND_TIMEOUT_MS };
   const list = parseJson<MemberList>(
     (await machine.exec(ctx, etcdctl('member', 'list', '-w', 'json'), options)).stdout,
   );
-  const urls = (list.members ?? [])
-    .flatMap(({ clientURLs = [] }) => clientURLs)
-    .filter((url) => !off.some((address) => url.includes(`//${address}:`)));
+  const urls = (list.members ?? []).flatMap(({ clientURLs = [] }) => clientURLs).filter((url) => !isAtAny(url, off));
   const [status, alarms] = await Promise.all([
     machine.exec(ctx, endpointStatusArgv(urls), { ...options, allowFailure: true }),
     machine.exec(ctx, etcdctl('alarm', 'list', '-w', 'json'), { ...options, allowFailure: true }),

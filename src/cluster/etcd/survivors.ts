@@ -8,7 +8,7 @@ import { prefetchIfLate } from '../../core/time/late.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/control-plane/etcd.ts';
 import { renderScript } from '../../node/scripts/script.ts';
-import { type EndpointStatus, etcdctl, parseJson, toHex, toStatus } from './etcdctl.ts';
+import { type EndpointStatus, etcdctl, isAtAny, parseJson, toHex, toStatus } from './etcdctl.ts';
 import peerMembers from './peer-members.sh';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 
@@ -105,6 +105,13 @@ export function confirmLostQuorum(survivors: readonly Survivor[]): boolean {
   if (survivors.some(({ answers }) => answers)) return !survivors.some(({ hasLeader }) => hasLeader);
   const running = survivors.filter(({ members }) => members.length > 0);
   return running.some(({ members }) => 2 * running.length <= members.filter(({ isLearner }) => !isLearner).length);
+}
+
+/** True if no member has a leader, and each lists too many voters at the addresses in `off` for an election. */
+export function isQuorumOff(survivors: readonly Survivor[], off: readonly string[]): boolean {
+  const isOff = ({ peerURLs }: SurvivingMember) => peerURLs.some((url) => isAtAny(url, off));
+  const lists = survivors.map(({ members }) => members.filter(({ isLearner }) => !isLearner));
+  return confirmLostQuorum(survivors) && lists.every((voters) => 2 * voters.filter(isOff).length >= voters.length);
 }
 
 /** A restarted member serves no clients until it has a quorum, but its peer port serves the member list. */

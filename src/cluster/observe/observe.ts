@@ -9,7 +9,7 @@ import { forArchitectures } from '../../artifacts/platform.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { isPresent, isUnread, type Unread, unread } from '../../core/reading.ts';
+import { isPresent, isUnread, unread } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
 import { prefetchIfLate } from '../../core/time/late.ts';
 import { throwIfOverdue } from '../../core/time/probe-limit.ts';
@@ -27,10 +27,6 @@ import { observeBgpPassword } from '../addons/metallb/password.ts';
 import { clusterBackend } from '../backend.ts';
 import { observeNamedCas } from '../certificates/files.ts';
 import { observeCaFile } from '../cilium/mesh/ca.ts';
-import { lacksEtcdctl, readEtcd } from '../etcd/etcdctl.ts';
-import { detectSplitBrain } from '../etcd/split.ts';
-import { confirmLostQuorum, readSurvivor } from '../etcd/survivors.ts';
-import type { ObservedEtcd } from '../etcd/types.ts';
 import { probeFailoverPaths } from '../failover/probe.ts';
 import { whyOnlyHolder } from '../failover/vip-reach.ts';
 import { connectKube } from '../kube/connect.ts';
@@ -49,14 +45,12 @@ import type { ObservedApiServer } from '../observed-kube.ts';
 import { clusterView } from '../view/view.ts';
 import { configuredPaths, readOpenDirectories } from '../volumes/open-directories.ts';
 import { withMachineNames } from './lease-holders.ts';
+import { type EtcdOptions, observeEtcd } from './observe-etcd.ts';
 import { type ReadAhead, readApi } from './read-ahead.ts';
 import { observedAddons } from './read-kube.ts';
 import { observeRun } from './run.ts';
 import { observeStored } from './stored.ts';
 
-/** An election takes a second or two. */
-const ETCD_ATTEMPTS = 3;
-const ETCD_PAUSE_MS = 1_500;
 /** One broken request does not mean that the API cannot be read. */
 const KUBE_ATTEMPTS = 2;
 const KUBE_PAUSE_MS = 1_000;
@@ -66,13 +60,11 @@ const MACHINES_AT_ONCE = 64;
 /** What can be observed besides the machines. */
 export type ObservedPart = 'etcd' | 'kube' | 'paths';
 
-export interface ObserveOptions {
+export interface ObserveOptions extends EtcdOptions {
   /** Default: etcd and kube. Phases name only what they need, because observing is slow while a cluster starts. */
   readonly parts?: readonly ObservedPart[];
   /** true: etcd is asked only once the cluster has formed. Until then it is slow, and holds nothing. */
   readonly isForming?: boolean;
-  /** true: etcd is not asked again once its members confirm a lost quorum. A change gives them longer to recover. */
-  readonly acceptsLostQuorum?: boolean;
   /** What to find out on machines besides their facts, by name. */
   readonly inspections?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
@@ -81,8 +73,6 @@ export interface ObserveOptions {
   readonly skipPins?: boolean;
   /** The machines of an observation that has just been made, so that they are not inspected again. */
   readonly machines?: Observation['machines'];
-  /** Readings that have started for this observation. Each is its first attempt. */
-  readonly ahead?: ReadAhead;
   /** Called with each machine as soon as it has been inspected. */
   readonly onMachine?: (machine: ObservedMachine) => void;
 }
@@ -141,7 +131,6 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
 type ApiPart = Pick<Observation, 'apiServers' | 'endpoint' | 'kube' | 'charts' | 'bgpPassword'>;
 
 const NO_API_SERVER = unread(new QuorateError('API_UNREACHABLE', 'no API server is ready'));
-const NO_MEMBER = unread(new QuorateError('ETCD_UNAVAILABLE', 'no machine that answers has etcd data'));
 const NOT_ASKED = unread(new QuorateError('INTERNAL', 'it was not asked'));
 
 async function observeParts(
@@ -292,35 +281,6 @@ async function observeMachines(
     return found;
   });
   return Object.fromEntries(withOwnFacts(fleet, seen).map((machine) => [machine.name, machine]));
-}
-
-async function observeEtcd(
-  ctx: Context,
-  fleet: Fleet,
-  machines: Record<string, ObservedMachine>,
-  { acceptsLostQuorum, ahead }: ObserveOptions,
-): Promise<ObservedEtcd | Unread> {
-  const holders = etcdMachines(withLeavingMachines(fleet.spec, fleet.leaving)).flatMap(({ name }) => {
-    const facts = machines[name]?.facts;
-    return facts?.hasEtcdData ? [{ machine: fleet.machine(name), facts }] : [];
-  });
-  if (holders.length === 0) return NO_MEMBER;
-  const carriers = holders.map(({ machine }) => machine);
-  const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
-  const off = fleet.machines.filter(({ name }) => machines[name]?.state === 'stopped').map(({ address }) => address);
-  const askEachMember = () => Promise.all(carriers.map((machine) => readSurvivor(ctx, machine)));
-  const isAsExpected = carriers.map(({ name }) => name).join() === ahead?.carriers.map(({ name }) => name).join();
-  for (let attempt = 1; ; attempt++) {
-    const reading = ahead && isAsExpected && attempt === 1 ? ahead.etcd() : readEtcd(ctx, carriers, off);
-    const etcd = await prefetchIfLate(reading, askEachMember)
-      .then((first) => detectSplitBrain(ctx, first, holders))
-      .catch(unread);
-    // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.
-    if (!isUnread(etcd) || lacksEtcdctl(etcd) || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
-    // The request has waited for its timeout, which is longer than an election.
-    if (acceptsLostQuorum && confirmLostQuorum(await askEachMember())) return etcd;
-    await sleep(ETCD_PAUSE_MS, ctx);
-  }
 }
 
 async function observeApiServers(

@@ -6,7 +6,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { observeCharts } from '../addons/charts/observe.ts';
 import { observeBgpPassword } from '../addons/metallb/password.ts';
-import { readEtcd } from '../etcd/etcdctl.ts';
+import { type EtcdTimeouts, readEtcd } from '../etcd/etcdctl.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { connectKube } from '../kube/connect.ts';
 import type { Observation } from '../observed.ts';
@@ -30,6 +30,8 @@ export async function readApi(ctx: Context, fleet: Fleet): Promise<ApiReading> {
 export interface ReadAhead {
   /** The machines that `etcd` asks. */
   readonly carriers: readonly Machine[];
+  /** Of `etcd`, which does not ask these machines again. */
+  readonly etcdTimeouts: EtcdTimeouts;
   etcd(): Promise<ObservedEtcd>;
   api(): Promise<ApiReading>;
 }
@@ -37,7 +39,9 @@ export interface ReadAhead {
 /** Starts both readings. Call it while sharing, which ends those that nobody waits for. */
 export function readAhead(ctx: Context, fleet: Fleet): ReadAhead {
   const carriers = etcdMachines(fleet.spec).map(({ name }) => fleet.machine(name));
-  const ahead = { carriers, etcd: once(() => readEtcd(ctx, carriers)), api: once(() => readApi(ctx, fleet)) };
+  const etcdTimeouts: EtcdTimeouts = new Map();
+  const etcd = once(() => readEtcd(ctx, carriers, [], etcdTimeouts));
+  const ahead = { carriers, etcdTimeouts, etcd, api: once(() => readApi(ctx, fleet)) };
   void Promise.allSettled([ahead.etcd(), ahead.api()]);
   return ahead;
 }
