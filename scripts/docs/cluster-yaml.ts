@@ -1,4 +1,4 @@
-import { FILE_LIMITS, MAX_ALIASES, MAX_DEPTH } from '../../src/core/files/limits.ts';
+import { FILE_LIMITS, LINES_PER_VALUE, MAX_ALIASES, MAX_DEPTH } from '../../src/core/files/limits.ts';
 import { type FieldReference, specReference } from './fields.ts';
 import { code, page, table } from './markdown.ts';
 import { ownedTable } from './owned.ts';
@@ -31,7 +31,7 @@ const LIMITS = [
       'values' in limit ? limit.values.toLocaleString('en') : '',
     ]),
   ),
-  `Maps and lists may be nested ${MAX_DEPTH} levels deep. A YAML document may have ${MAX_ALIASES.toLocaleString('en')} aliases; each counts with all values that it repeats. 500 machines need about 10,000 values. Backups, the artifacts of a bundle and JSON dumps are streamed, and may have any size.`,
+  `Maps and lists may be nested ${MAX_DEPTH} levels deep. A YAML file may have ${LINES_PER_VALUE} times as many lines as its limit of values. A YAML document may have ${MAX_ALIASES.toLocaleString('en')} aliases; each counts with all values that it repeats. 500 machines need about 10,000 values. Backups, the artifacts of a bundle and JSON dumps are streamed, and may have any size.`,
 ];
 
 /** The fields below an object or a list, without the parent's path. */

@@ -26,6 +26,8 @@ export const FILE_LIMITS = {
 
 /** Of maps and lists. The deepest CustomResourceDefinitions have about 50 levels. */
 export const MAX_DEPTH = 200;
+/** Of a YAML file, for each value of its limit. The lexer takes seconds for millions of lines. */
+export const LINES_PER_VALUE = 3;
 /** In one YAML document. The parser's time grows with their square. */
 export const MAX_ALIASES = 10_000;
 

@@ -16,7 +16,7 @@ import {
   Parser,
   type SchemaOptions,
 } from 'yaml';
-import { MAX_ALIASES, MAX_DEPTH, RefusedFile, TOO_DEEP, type YamlLimit } from '../files/limits.ts';
+import { LINES_PER_VALUE, MAX_ALIASES, MAX_DEPTH, RefusedFile, TOO_DEEP, type YamlLimit } from '../files/limits.ts';
 import { oddCharacterIn } from '../text.ts';
 
 /** For `toJS`. The library's own limit refuses 100 uses of one anchor. */
@@ -32,6 +32,7 @@ type Options = ParseOptions & DocumentOptions & SchemaOptions;
 
 /** Merges `<<`, and allows repeated keys: the library's check takes quadratic time. Throws RefusedFile. */
 export function readYaml(text: string, limit: YamlLimit, options: Options = {}): ParsedYaml {
+  countLines(text, limit);
   // A value takes two characters or more.
   if (text.length > 2 * limit.values) countValues(text, limit);
   const lines = new LineCounter();
@@ -65,11 +66,18 @@ const VALUE_TOKENS: ReadonlySet<CST.TokenType | null> = new Set([
   'flow-map-start',
   'flow-seq-start',
 ]);
-/** Comments and blank lines take memory too. An ordinary value has less than half as many tokens. */
+/** Comments and punctuation take memory too. An ordinary value has less than half as many tokens. */
 const TOKENS_PER_VALUE = 10;
 
 const tooMany = ({ values, what }: YamlLimit, how: string): string =>
   `it has more than ${values.toLocaleString('en')} keys and values${how}, the limit for ${what}`;
+
+function countLines(text: string, { values, what }: YamlLimit): void {
+  const most = LINES_PER_VALUE * values;
+  for (let [lines, at] = [1, text.indexOf('\n')]; at >= 0; at = text.indexOf('\n', at + 1))
+    if (lines++ > most)
+      throw new RefusedFile(`it has more than ${most.toLocaleString('en')} lines, the limit for ${what}`);
+}
 
 /** The lexer needs no memory, and little of the parser's time. */
 function countValues(text: string, limit: YamlLimit): void {
@@ -78,7 +86,8 @@ function countValues(text: string, limit: YamlLimit): void {
     if (previous !== CST.SCALAR && VALUE_TOKENS.has(CST.tokenType(lexeme))) values++;
     previous = lexeme;
     if (values > limit.values) throw new RefusedFile(tooMany(limit, ''));
-    if (++tokens > TOKENS_PER_VALUE * limit.values) throw new RefusedFile(tooMany(limit, ' or lines'));
+    if (++tokens > TOKENS_PER_VALUE * limit.values)
+      throw new RefusedFile(tooMany(limit, ' with its comments and punctuation'));
   }
 }
 

@@ -52,7 +52,9 @@ describe('past a limit', () => {
     const limit = { ...FILE_LIMITS.cluster, values: 10 };
     expect(readYaml(`[${'a, '.repeat(9)}]`, limit).documents[0].toJS()).toHaveLength(9);
     expect(() => readYaml(`[${'a, '.repeat(10)}]`, limit)).toThrow(/^it has more than 10 keys and values,/);
-    expect(() => readYaml('# a\n'.repeat(60), limit)).toThrow('or lines');
+    expect(readYaml('# a\n'.repeat(30), limit).documents[0].toJS()).toBeNull();
+    expect(() => readYaml('# a\n'.repeat(31), limit)).toThrow(/^it has more than 30 lines,/);
+    expect(() => readYaml(`[${','.repeat(100)}]`, limit)).toThrow('with its comments and punctuation');
   });
 });
 
