@@ -28,9 +28,9 @@ export async function checkPlan(
   options: ToolboxOptions,
   given?: ChangePlan,
 ): Promise<CheckedPhases> {
-  const plan = given ?? (await upPlan(ctx, cluster));
   let planned: readonly PlannedPhase[] = [];
   const check = async () => {
+    const plan = given ?? (await upPlan(ctx, cluster));
     planned = await planOrRefuse(ctx, cluster, plan, options);
     await runPrechecks(ctx, cluster, plan, planned, options);
   };

@@ -10,6 +10,7 @@ import { MOVE_PHASES } from '../move/phases.ts';
 import type { OpenCluster } from '../open/open-cluster.ts';
 import type { FleetOptions } from '../open/open-fleet.ts';
 import type { Phase } from '../plan/step.ts';
+import { refuseLostQuorum } from './lost-quorum.ts';
 import { UP_PHASES } from './phases.ts';
 import { nodesWithUnbundledPlugins, withoutPluginSteps } from './unbundled-plugins.ts';
 
@@ -32,7 +33,7 @@ export const MOVE_PLAN: ChangePlan = {
 
 /**
  * After a plan of mode `move`, observe the cluster and ask again. Throws HOST_SETTING_REFUSED, and like
- * planRestore and openBundle.
+ * refuseLostQuorum, planRestore and openBundle.
  */
 export async function upPlan(
   ctx: Context,
@@ -40,6 +41,7 @@ export async function upPlan(
   { restore, rebalance, first = [], bundle }: UpRequest & Pick<FleetOptions, 'bundle'> = {},
 ): Promise<ChangePlan> {
   if (findMove(cluster.fleet.spec, cluster.observed) !== undefined) return MOVE_PLAN;
+  await refuseLostQuorum(ctx, cluster);
   refuseUnreadableHostFiles(cluster.fleet.spec, cluster.observed);
   const restoring = restore && (await planRestore(ctx, cluster, restore));
   const rest = withoutPluginSteps(UP_PHASES.rest, await nodesWithUnbundledPlugins(ctx, cluster, bundle));

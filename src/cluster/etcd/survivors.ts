@@ -107,11 +107,11 @@ export function confirmLostQuorum(survivors: readonly Survivor[]): boolean {
   return running.some(({ members }) => 2 * running.length <= members.filter(({ isLearner }) => !isLearner).length);
 }
 
-/** True if no member has a leader, and each lists too many voters at the addresses in `off` for an election. */
-export function isQuorumOff(survivors: readonly Survivor[], off: readonly string[]): boolean {
-  const isOff = ({ peerURLs }: SurvivingMember) => peerURLs.some((url) => isAtAny(url, off));
+/** True if no member has a leader, and each lists too few voters for an election besides those at `addresses`. */
+export function cannotElectWithout(survivors: readonly Survivor[], addresses: readonly string[]): boolean {
+  const isGone = ({ peerURLs }: SurvivingMember) => peerURLs.some((url) => isAtAny(url, addresses));
   const lists = survivors.map(({ members }) => members.filter(({ isLearner }) => !isLearner));
-  return confirmLostQuorum(survivors) && lists.every((voters) => 2 * voters.filter(isOff).length >= voters.length);
+  return confirmLostQuorum(survivors) && lists.every((voters) => 2 * voters.filter(isGone).length >= voters.length);
 }
 
 /** A restarted member serves no clients until it has a quorum, but its peer port serves the member list. */

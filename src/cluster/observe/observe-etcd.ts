@@ -8,7 +8,7 @@ import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { lacksEtcdctl, readEtcd } from '../etcd/etcdctl.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
-import { confirmLostQuorum, isQuorumOff, readSurvivor } from '../etcd/survivors.ts';
+import { cannotElectWithout, confirmLostQuorum, readSurvivor } from '../etcd/survivors.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import type { Observation } from '../observed.ts';
 import type { ReadAhead } from './read-ahead.ts';
@@ -44,7 +44,7 @@ export async function observeEtcd(
   const off = fleet.machines.filter(({ name }) => machines[name]?.state === 'stopped').map(({ address }) => address);
   const askEachMember = () => Promise.all(carriers.map((machine) => readSurvivor(ctx, machine)));
   const mayBeOff = acceptsLostQuorum && off.length >= carriers.length;
-  if (mayBeOff && isQuorumOff(await askEachMember(), off)) return QUORUM_OFF;
+  if (mayBeOff && cannotElectWithout(await askEachMember(), off)) return QUORUM_OFF;
   const isAsExpected = carriers.map(({ name }) => name).join() === ahead?.carriers.map(({ name }) => name).join();
   const readFirst = () => (isAsExpected ? ahead.etcd() : readEtcd(ctx, carriers, off, ahead?.etcdTimeouts));
   for (let attempt = 1; ; attempt++) {

@@ -86,6 +86,8 @@ const setting = (what: string, edit: Row['edit']): Row => ({
 const apiFlag = () => ({ apiServer: { extraArgs: { 'event-ttl': '2h' } } });
 const etcdFlag = ({ etcd }: Settings) => ({ etcd: { ...(etcd as object), extraArgs: { 'snapshot-count': '5000' } } });
 
+const MAJORITIES: readonly Layout[] = ['three', 'external', 'adoptedThree'];
+
 function loseMajority({ hosts, etcd }: SimulatedCluster): void {
   for (const host of hosts.filter((one) => etcd.memberOn(one)).slice(1)) {
     host.remove(ETCD_DATA_DIR, ETCD_MANIFEST);
@@ -185,6 +187,13 @@ export const ROWS: readonly Row[] = [
   { line: `upgrade --to ${VERSION}`, with: 'an etcd that crashes', crashes: 'etcd:3.7', only: ['single'] },
   { line: 'up', with: 'another sa.key on cp1', before: replaceKey, only: ['three', 'adoptedThree'], isKilled: true },
   { line: 'up', with: 'a wrong peer URL', before: changePeerUrl, only: ['three', 'adoptedThree'] },
+  {
+    line: 'up',
+    with: 'a majority of members without data',
+    before: loseMajority,
+    only: MAJORITIES,
+    refuses: each(MAJORITIES, 'ETCD_MEMBER_LOST'),
+  },
   { line: 'machine restart cp1 --component kube-apiserver' },
   { line: 'machine restart cp1 --component etcd', only: ['single', 'three', 'adoptedThree'] },
   { line: 'machine reboot' },
