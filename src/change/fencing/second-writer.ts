@@ -79,10 +79,10 @@ export function stillRunsError(name: string, pods: readonly V1Pod[]): QuorateErr
 }
 
 /** Declares that a step can start pods a second time. `why`: `w1 is unreachable`. `pods`: undefined if unknown. */
-export function freesPods(name: string, why: string, pods: readonly V1Pod[] | undefined): Declared {
+export function freesPods(name: string, why: string, pods: readonly V1Pod[] | undefined, isReplaced = false): Declared {
   const which = pods === undefined ? 'a pod with a volume, or of a StatefulSet,' : abbreviateNames(pods.map(podName));
-  const text = `${why}: if it still runs, ${which} can run twice and corrupt data`;
-  return { effect: 'frees-pods', name, text: escapeControlCharacters(text) };
+  const text = `${why}: if ${isReplaced ? 'that machine' : 'it'} still runs, ${which} can run twice and corrupt data`;
+  return { effect: 'frees-pods', name, text: escapeControlCharacters(text), ...(isReplaced && { isReplaced }) };
 }
 
 /** A fenced node needs no further evidence, unless it is Ready again. */

@@ -52,7 +52,7 @@ export async function podsFreed(
   if (facts !== undefined && (await isSameHardware(ctx, fleet, name, await collect(kube, 'Node', hardwareOf))))
     return [];
   const why = facts === undefined ? `${name} is unreachable` : `the empty host ${name} may not be its former machine`;
-  const effect = freesPods(name, why, writers);
+  const effect = freesPods(name, why, writers, facts !== undefined);
   if (isDue) return [effect];
   if (await renewsLease(ctx, kube, node)) {
     if (isDrained) return [];

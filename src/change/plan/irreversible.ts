@@ -9,6 +9,8 @@ export interface Irreversible {
   /** What `--confirm` takes: a machine, or a database's instance. */
   readonly name: string;
   readonly text: string;
+  /** A host responds under this name, and the machine that must be off is the one that it replaces. */
+  readonly isReplaced?: true;
   /** The trusted fence device that switches the machine off first. Without one, a person must confirm the name. */
   readonly device?: string;
 }
@@ -32,7 +34,9 @@ export function unconfirmedError(
   effects: readonly Irreversible[],
   confirm: readonly string[] = namesToConfirm(effects),
 ): QuorateError {
-  const machines = namesToConfirm(effects.filter(({ effect }) => effect === 'frees-pods'));
+  const machines = namesToConfirm(effects.filter(({ effect }) => effect === 'frees-pods')).map((name) =>
+    effects.some((one) => one.name === name && one.isReplaced) ? `the former ${name}` : name,
+  );
   const first = [
     ...(machines.length > 0 ? [`make sure that ${machines.join(', ')} ${machines.length > 1 ? 'are' : 'is'} off`] : []),
     ...dataAdvice(effects),

@@ -29,6 +29,11 @@ describe('without a terminal', () => {
     );
   });
 
+  it('the hint does not ask to switch off the host that replaces a machine', async () => {
+    const { result } = await ask({ irreversible: [{ ...off('w1'), isReplaced: true }, off('w2')] }, { yes: true });
+    expect(result).toMatchObject({ hint: 'make sure that the former w1, w2 are off' });
+  });
+
   it('the names pass, in any order, but do not replace --yes', async () => {
     expect((await ask(SITE, { confirmed: ['w2', 'prod', 'w1'] })).result).toEqual(expect.arrayContaining(['w1', 'w2']));
     expect((await ask({}, { yes: true, confirmed: ['w1'] })).result).toContain('w1');

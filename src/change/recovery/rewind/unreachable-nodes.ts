@@ -53,7 +53,7 @@ export async function podsFreedByRewind(ctx: Context, scene: Scene): Promise<rea
   // The API of a cluster that was rebuilt knows nothing about the former machines.
   const isSame = nodes.some(({ metadata }) => scene.older?.nodes.get(metadata?.name ?? '')?.uid === metadata?.uid);
   const found = await mapLimit(suspects, MACHINES_AT_ONCE, async (suspect) => {
-    if (kube === undefined || !isSame) return [freesPods(suspect.name, suspect.why, undefined)];
+    if (kube === undefined || !isSame) return [freesPods(suspect.name, suspect.why, undefined, !suspect.isUnreachable)];
     const node = nodes.find(({ metadata }) => metadata?.name === suspect.name);
     return node === undefined ? [] : judge(ctx, scene, kube, suspect, toNode(node));
   });
@@ -101,6 +101,6 @@ async function judge(
   });
   if (freed.length === 0) return [];
   if (await renewsLease(ctx, kube, node)) throw stillRunsError(name, freed);
-  const effect = freesPods(name, why, freed);
+  const effect = freesPods(name, why, freed, !isUnreachable);
   return [isUnreachable ? await withFenceDevice(ctx, { fleet, kube }, node, effect) : effect];
 }
