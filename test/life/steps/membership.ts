@@ -69,14 +69,19 @@ export const machines: Step = {
   },
 };
 
-async function killRecovery(): Promise<void> {
-  const run = start(RECOVER_QUORUM);
+async function killRecovery(args: readonly string[]): Promise<void> {
+  const run = start([...args, '-f', CLUSTER_FILE]);
+  let hasEnded = false;
+  const ended = run.finally(() => {
+    hasEnded = true;
+  });
   await until('a stand-in runs', async () => {
     const { exitCode } = await onMachine('cp1', 'systemctl is-active --quiet "quorate-stand-in-*"');
-    return exitCode === 0 || undefined;
+    return exitCode === 0 || hasEnded || undefined;
   });
   run.kill('SIGKILL');
-  await run;
+  const { signal, all } = await ended;
+  expect(signal, all).toBe('SIGKILL');
   expect((await quorate(['up', '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: QUORUM_RECOVERY_UNFINISHED');
   await untilSituation('quorum-recovery-unfinished');
 }
@@ -93,13 +98,16 @@ export const quorum: Step = {
     // Over SSH, only an empty disk proves that a member is lost.
     expect(await untilSituation('quorum-lost-for-good')).toMatchObject({ kind: 'inspect' });
     await installHosts(['cp2', 'cp3']);
+    expectError(await quorate(['up', '--yes', '-f', CLUSTER_FILE]), 'ETCD_MEMBER_LOST', 6);
+    expect((await onMachine('cp2', 'test -e /etc/kubernetes/pki/ca.key')).exitCode, 'up has changed cp2').toBe(1);
     const { command } = await untilSituation('quorum-lost-for-good');
     expect(command).toBe('quorate recover quorum --survivor cp1 --lost cp2,cp3');
     const words = command.split(' ').slice(1);
     expect((await quorate([...words, '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: CONFIRMATION_NEEDED');
-    await killRecovery();
+    const confirmed = [...words, '--confirm', `${CLUSTER},cp2,cp3`];
+    await killRecovery(confirmed);
     await database.untilWritten();
-    await joinWith(['cp2', 'cp3'], ...words, '--confirm', `${CLUSTER},cp2,cp3`);
+    await joinWith(['cp2', 'cp3'], ...confirmed);
     expect(
       stepsOf(await lastRun(), 'member')
         .map(({ machine }) => machine)
