@@ -5,12 +5,12 @@ import type { Context } from '../../core/context.ts';
 import { planRestore, type RestoreRequest } from '../addons/restore-objects.ts';
 import { rebalanceOnRequest } from '../applications/rebalance-workloads.ts';
 import type { ChangePlan } from '../engine/change-cluster.ts';
+import { refuseLostQuorum } from '../engine/guards/lost-quorum.ts';
 import { refuseUnreadableHostFiles } from '../files/host/permissions.ts';
 import { MOVE_PHASES } from '../move/phases.ts';
 import type { OpenCluster } from '../open/open-cluster.ts';
 import type { FleetOptions } from '../open/open-fleet.ts';
 import type { Phase } from '../plan/step.ts';
-import { refuseLostQuorum } from './lost-quorum.ts';
 import { UP_PHASES } from './phases.ts';
 import { nodesWithUnbundledPlugins, withoutPluginSteps } from './unbundled-plugins.ts';
 
@@ -41,7 +41,7 @@ export async function upPlan(
   { restore, rebalance, first = [], bundle }: UpRequest & Pick<FleetOptions, 'bundle'> = {},
 ): Promise<ChangePlan> {
   if (findMove(cluster.fleet.spec, cluster.observed) !== undefined) return MOVE_PLAN;
-  await refuseLostQuorum(ctx, cluster);
+  await refuseLostQuorum(ctx, cluster, UP_PHASES.phases);
   refuseUnreadableHostFiles(cluster.fleet.spec, cluster.observed);
   const restoring = restore && (await planRestore(ctx, cluster, restore));
   const rest = withoutPluginSteps(UP_PHASES.rest, await nodesWithUnbundledPlugins(ctx, cluster, bundle));
