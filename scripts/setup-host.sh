@@ -29,6 +29,7 @@ ip                   iproute2
 jq                   jq
 nft                  nftables
 openssl              openssl
+ping                 iputils-ping
 rclone               rclone
 shellcheck           shellcheck
 socat                socat

@@ -23,7 +23,7 @@ export interface PingResult {
   readonly gaps: number;
 }
 
-const LOSS_SCRIPT = renderScript(probeLoss, { PINGS: 60 });
+export const LOSS_SCRIPT: string = renderScript(probeLoss, { PINGS: 60 });
 /** One of them may have the bad link. */
 const WITNESSES = 3;
 const MOST_TARGETS = 32;
