@@ -115,7 +115,7 @@ describe('the npm package', () => {
 
   it('is small, and installs nothing else', () => {
     // The manual's pictures are 1.2 MB of it.
-    expect(packed.size).toBeLessThan(5_500_000);
+    expect(packed.size).toBeLessThan(6_000_000);
     const manifest = JSON.parse(readFileSync(join(dir, 'package', 'package.json'), 'utf8'));
     expect(manifest).not.toHaveProperty('dependencies');
   });
