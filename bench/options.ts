@@ -13,6 +13,7 @@ export const PARTS = [
   'daily',
   'outages',
   'applications',
+  'evictions',
   'heartbeats',
   'upgrade',
   'size',

@@ -78,6 +78,7 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
   });
   return [
     { versions: [benchCluster({ cni }).spec.kubernetesVersion], cni, columns: withNetwork.map(shared) },
+    alone('evictions', tools, measureEvictions),
     alone('heartbeats', launchers, measureHeartbeats),
     alone('daily', launchers, measureDaily),
     { ...alone('upgrade', withNetwork, (...on) => measureUpgrade(...on, from), [from, VERSION]), cni },
@@ -99,7 +100,7 @@ async function onOneCluster(ctx: Context, tool: Tool, parts: readonly Part[]): P
     say('  getting CloudNativePG and PostgreSQL');
     await postgresImages();
   }
-  const measured: Measured = await onMachines(
+  return onMachines(
     ctx,
     benchCluster(tool),
     async (fleet) => ({
@@ -110,10 +111,6 @@ async function onOneCluster(ctx: Context, tool: Tool, parts: readonly Part[]): P
     }),
     hasApplications ? withAddons(tool).spec : undefined,
   );
-  if (!hasApplications) return measured;
-  // These rows need five workers, and do not depend on the pod network.
-  const evictions = shown(await measureEvictions(ctx, { ...tool, cni: 'flannel' }));
-  return { ...measured, applications: { ...measured.applications, ...evictions } };
 }
 
 /** At once, because a later part may fail. */

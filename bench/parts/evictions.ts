@@ -1,4 +1,4 @@
-// Whose pods move when several workers are lost. These rows belong to the part `applications`.
+// Whose pods move when several workers are lost.
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import { isReady } from '../../src/cluster/pods/pods.ts';

@@ -95,6 +95,7 @@ describe('a run of one column', () => {
     );
     expect(measured.map(({ title, parts }) => `${title}: ${parts}`)).toEqual([
       `${RIVAL}: build,idle,outages,applications`,
+      `${RIVAL}: evictions`,
       `${RIVAL}: upgrade`,
       `${RIVAL}: capacity`,
     ]);
