@@ -19,6 +19,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Network[]>> = {
   'clusters/node-local': ['Cilium'],
   'clusters/online': ['Cilium'],
   'clusters/ssh-cilium': ['Cilium'],
+  conformance: ['Cilium'],
   contract: [],
   life: ['Cilium'],
   policies: ['Cilium'],

@@ -288,7 +288,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     ...ELSEWHERE,
     never: "upstream's image; credentials and settings from the metadata service",
   },
-  "Kubernetes' conformance tests": { local: 'conformance/conformance', never: "upstream's images; with Cilium" },
+  "Kubernetes' conformance tests": { local: 'conformance/conformance', never: "upstream's images" },
   "RKE2's boot scripts, with a test double": {
     local: 'aws/rke2-boot',
     ...ELSEWHERE,

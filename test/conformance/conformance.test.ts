@@ -1,10 +1,11 @@
-// Kubernetes' [Conformance] tests on the cluster of `quorate init`. A run skips what an unfinished one passed.
+// Kubernetes' [Conformance] tests on the default cluster. A run skips what an unfinished one passed.
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { Semaphore } from '../../src/core/semaphore.ts';
-import { CLUSTER_FILE, ROOT, VERSION } from '../support/cli.ts';
+import { loadSpec } from '../../src/spec/load.ts';
+import { CLUSTER_FILE, ROOT } from '../support/cli.ts';
 import { kubeconfigPath } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { openWorkspace } from '../support/upstream/build.ts';
@@ -14,13 +15,14 @@ import { loadStandIns } from './images.ts';
 import { NEED_UPSTREAMS_IMAGES } from './not-run.ts';
 
 const { FOCUS = '' } = process.env;
-const PROGRESS = join(ROOT, `coverage/conformance-${VERSION}${FOCUS && '-focus'}.txt`);
+const { kubernetesVersion: version } = (await loadSpec(CLUSTER_FILE)).spec;
+const PROGRESS = join(ROOT, `coverage/conformance-${version}${FOCUS && '-focus'}.txt`);
 /** With more on two cores, API servers miss HAProxy's checks, and it closes their connections. */
 const lanes = new Semaphore(4);
 /** The program needs seconds of CPU time to start. */
 const BATCH = 8;
 
-const workspace = await openWorkspace('e2e');
+const workspace = await openWorkspace('e2e', undefined, { version });
 const program = await workspace.compile('tests', 'k8s.io/kubernetes/test/e2e');
 const all = await listSpecs(program, '[Conformance]');
 const specs = all.filter((name) => new RegExp(FOCUS).test(name));
@@ -68,7 +70,7 @@ function counts(): string {
 }
 
 beforeAll(() => buildForSuite('conformance', CLUSTER_FILE));
-beforeAll(async () => (hasStandIns ? loadStandIns(workspace, program) : undefined));
+beforeAll(async () => (hasStandIns ? loadStandIns(workspace, program, version) : undefined));
 afterAll(() => {
   for (const name of specs) if (whyNotRun(name)) process.stdout.write(`not run: ${name}\n  ${whyNotRun(name)}\n`);
   process.stdout.write(`${counts()}\n`);

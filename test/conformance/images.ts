@@ -7,7 +7,7 @@ import { imageReference, requiredArtifacts } from '../../src/artifacts/catalog.t
 import { listArtifacts } from '../../src/artifacts/list.ts';
 import { textEntry } from '../../src/artifacts/oci.ts';
 import { imagesOf, importImage } from '../support/applications/image.ts';
-import { CLUSTER_FILE, mustRun, VERSION, WORKERS } from '../support/cli.ts';
+import { CLUSTER_FILE, mustRun, WORKERS } from '../support/cli.ts';
 import type { Workspace } from '../support/upstream/build.ts';
 import { agnhostStandIn, copyOf, packImage, type StandIn } from '../support/upstream/image.ts';
 
@@ -59,7 +59,7 @@ async function standIns({ sources, compile }: Workspace): Promise<Record<string,
 }
 
 /** Loads what the workers lack, under the names that `program` asks for. */
-export async function loadStandIns(workspace: Workspace, program: string): Promise<void> {
+export async function loadStandIns(workspace: Workspace, program: string, version: string): Promise<void> {
   const wanted = (await execa(program, ['--list-images'])).stdout.split('\n');
   const named = (name: string) =>
     wanted.filter((image) => image.startsWith('registry.k8s.io/') && image.includes(`/${name}:`));
@@ -76,14 +76,14 @@ export async function loadStandIns(workspace: Workspace, program: string): Promi
   try {
     for (const [name, standIn] of Object.entries(await standIns(workspace))) {
       const [reference] = named(name);
-      if (reference === undefined) throw new Error(`the tests of ${VERSION} have no image ${name}`);
+      if (reference === undefined) throw new Error(`the tests of ${version} have no image ${name}`);
       if (named(name).every(isLoaded)) continue;
       await load(await packImage({ ...standIn, reference }, join(directory, name)), reference, named(name));
     }
-    const etcd = requiredArtifacts({ kubernetesVersion: VERSION }).filter(
+    const etcd = requiredArtifacts({ kubernetesVersion: version }).filter(
       ({ kind, name }) => kind === 'image' && name === 'etcd',
     );
-    await load((await listArtifacts(etcd))[0]?.path ?? '', imageReference('etcd', VERSION), named('etcd'));
+    await load((await listArtifacts(etcd))[0]?.path ?? '', imageReference('etcd', version), named('etcd'));
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

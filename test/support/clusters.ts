@@ -68,7 +68,8 @@ const BEHIND_BALANCER = { ...SSH, loadBalancer: 'external' } as const;
 const CLUSTERS = {
   main: ['10.88.0'],
   e2e: ['10.89.0'],
-  conformance: ['10.172.0'],
+  // The defaults of hosts over SSH, on local machines.
+  conformance: ['10.172.0', { cni: 'cilium', kubernetesVersion: PREVIOUS_MINOR }, NO_APPLICATIONS],
   'debian-13': ['10.88.13', {}, { machines: () => ({ local: { os: 'debian-13' } }) }],
   ccm: ['10.171.0', NO_WORKERS, { ...NO_APPLICATIONS, machines: ({ zone }) => ({ zone: `eu-central-1${zone}` }) }],
   corrections: ['10.173.0', SMALL, NO_APPLICATIONS],

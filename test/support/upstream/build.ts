@@ -24,13 +24,23 @@ export interface Workspace {
   go(...args: readonly string[]): Promise<string>;
 }
 
+interface WorkspaceOptions {
+  readonly cgo?: boolean;
+  /** Of Kubernetes. */
+  readonly version?: string;
+}
+
 /** `module`: another project, which is compiled with Kubernetes' versions of their shared libraries. */
-export async function openWorkspace(name: string, module?: GoModule, { cgo = false } = {}): Promise<Workspace> {
+export async function openWorkspace(
+  name: string,
+  module?: GoModule,
+  { cgo = false, version = VERSION }: WorkspaceOptions = {},
+): Promise<Workspace> {
   const ctx = silentContext();
   const go = (await findGo(ctx))?.path ?? 'go';
-  const lead = projects.kubernetes(VERSION);
+  const lead = projects.kubernetes(version);
   const build = { lead, projects: [module ? { ...lead, modules: [module], builtWith: lead } : lead], recipes: [] };
-  const directory = buildDir(`${name}-${VERSION}`);
+  const directory = buildDir(`${name}-${version}`);
   await mkdir(directory, { recursive: true });
   const modules = await downloadModules(ctx, go, directory, modulesOf(build));
   await writeWrapperModule(ctx, go, directory, build, modules);
