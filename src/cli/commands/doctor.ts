@@ -28,7 +28,7 @@ export async function run(session: Session): Promise<Result> {
 }
 
 /** One line for each check with its evidence, then the fix. A single command installs all missing packages. */
-export function renderDoctor({ checks, cluster, verdict, uninspected, adopted }: DoctorReport, theme: Theme): string {
+export function renderDoctor({ checks, cluster, verdict, uninspected }: DoctorReport, theme: Theme): string {
   const lines = checks.flatMap(({ title, evidence, fix, packages, ...result }) => [
     `${signOf(stateOf(result), theme)} ${title}  ${theme.style.dim(evidence.replaceAll('\n', '\n    '))}`,
     ...(fix === undefined || packages !== undefined ? [] : [`    fix: ${fix.replaceAll('\n', '\n         ')}`]),
@@ -38,8 +38,7 @@ export function renderDoctor({ checks, cluster, verdict, uninspected, adopted }:
   const number = (state: string) => checks.filter((check) => check.state === state).length;
   const open = checks.filter(({ unchecked }) => unchecked).length;
   const counts = `${number('ok')} ok, ${count(number('warning'), 'warning')}, ${number('failed')} failed, ${number('skipped') - open} skipped${open === 0 ? '' : `, ${open} not checked`}`;
-  const goal = adopted ? 'operated' : 'built';
-  const built = `can be ${goal}${open === 0 ? '' : ' as far as checked'}`;
-  const verb = verdict === 'failed' ? `cannot be ${goal} yet` : uninspected ? 'could not be checked' : built;
+  const ready = `is ready for quorate up${open === 0 ? '' : ', as far as checked'}`;
+  const verb = verdict === 'failed' ? 'is not ready for quorate up' : uninspected ? 'could not be checked' : ready;
   return [...lines, ...install, '', `cluster ${cluster} ${verb}: ${counts}`].join('\n');
 }

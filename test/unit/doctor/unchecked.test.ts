@@ -177,6 +177,8 @@ describe('a check of machines', () => {
 it('the last line says how much is unknown', () => {
   const checks = [{ id: 'a', title: 'a', state: 'skipped', evidence: '', unchecked: true }] as const;
   const report = { cluster: 'demo', verdict: 'warning', checks } as const;
-  expect(renderDoctor(report, PLAIN_THEME)).toMatch(/can be built as far as checked: .* 0 skipped, 1 not checked$/);
+  expect(renderDoctor(report, PLAIN_THEME)).toMatch(
+    /ready for quorate up, as far as checked: .* 0 skipped, 1 not checked$/,
+  );
   expect(renderDoctor({ ...report, uninspected: ['cp1'] }, PLAIN_THEME)).toContain('demo could not be checked');
 });
