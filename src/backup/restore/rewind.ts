@@ -3,7 +3,7 @@
 import type { Phase } from '../../change/plan/step.ts';
 import { confirmAttachments, detachMovedPhase, stopNewerPodsPhase } from '../../change/recovery/rewind/phases.ts';
 import { connectBriefly } from '../../cluster/kube/connect.ts';
-import { caHashesOf, hasClusterFiles, hashesIn } from '../../node/facts/joined.ts';
+import { caHashesOf, hashesIn, hasJoined } from '../../node/facts/joined.ts';
 import { certificatePath } from '../../pki/names.ts';
 import type { OpenBackup } from '../open-backup.ts';
 import { storedIn } from './stored.ts';
@@ -34,8 +34,7 @@ export function rewindPhases(backup: OpenBackup, members: readonly string[]): Re
       read: async () => (await storedIn(backup)).api,
       present: connectBriefly,
       // A kubeadm cluster may have its CA at another path.
-      isMember: (facts) =>
-        cas.length === 0 ? hasClusterFiles(facts) : caHashesOf(facts).some((ca) => cas.includes(ca)),
+      isMember: (facts) => hasJoined(facts) && (cas.length === 0 || caHashesOf(facts).some((ca) => cas.includes(ca))),
       warnings: objects['longhorn.io/volumes'] ? [LONGHORN_WARNING] : [],
     }),
     afterNodes: mayAttach ? [detachMovedPhase()] : [],

@@ -6,7 +6,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
-import { hasClusterFiles } from '../../node/facts/joined.ts';
+import { hasJoined } from '../../node/facts/joined.ts';
 import { releasePods } from '../fencing/fence-node.ts';
 import {
   freesPods,
@@ -44,7 +44,7 @@ export async function podsFreed(
 ): Promise<readonly Declared[]> {
   const { fleet } = tools;
   // The wipe stops the pods of these machines.
-  if (fleet.provider !== undefined || (facts !== undefined && hasClusterFiles(facts))) return [];
+  if (fleet.provider !== undefined || (facts !== undefined && hasJoined(facts))) return [];
   const kube = await tools.kube(ctx);
   const [node] = await readNodes(kube, named(name));
   const writers = node === undefined || isKnownOff(node) ? [] : await writersOn(kube, node, isReplaced);

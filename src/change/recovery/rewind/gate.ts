@@ -8,7 +8,7 @@ import { throwIfAborted } from '../../../core/time/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
-import { hasClusterFiles } from '../../../node/facts/joined.ts';
+import { hasJoined } from '../../../node/facts/joined.ts';
 import type { Declared } from '../../plan/irreversible.ts';
 import { rowsLostByRewind } from './former-primaries.ts';
 import type { OlderApi } from './older-api.ts';
@@ -38,7 +38,7 @@ type Gate = (ctx: Context, fleet: Fleet, observed: Observation, isDue: boolean) 
 
 /** For Step.irreversible. The gate throws FENCE_REFUSED, and the errors of Machine.exec. */
 export function rewindGate(rewind: Rewind): Gate {
-  const { source, without = [], isMember = hasClusterFiles } = rewind;
+  const { source, without = [], isMember = hasJoined } = rewind;
   let judged: { readonly observed: Observation; readonly hadOlder: boolean } | undefined;
   return async (ctx, fleet, observed, isDue) => {
     const members = rewind.members.map((name) => fleet.machine(name));

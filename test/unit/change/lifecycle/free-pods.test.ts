@@ -8,14 +8,17 @@ import { dataDeleted } from '../../../../src/change/volumes/removal.ts';
 import { OUT_OF_SERVICE } from '../../../../src/cluster/fencing/fence.ts';
 import type { V1Pod } from '../../../../src/cluster/kube/api-types.ts';
 import type { MachineProvider } from '../../../../src/machines/machine.ts';
+import { EMPTY_LAYOUT, type Layout } from '../../../../src/node/facts/layout.ts';
 import { KEPT_DIR_NAME, LOCAL_VOLUMES_DIR } from '../../../../src/node/paths.ts';
 import { podOn } from '../../../helpers/api/pod-on.ts';
 import { recordingContext } from '../../../helpers/context.ts';
+import { healthyCluster } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { bareClusters, toolsFor } from '../../../helpers/simulated-cluster/steps.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { useDirectory } from '../../../helpers/system/directory.ts';
 import { skipPauses } from '../../../helpers/system/pauses.ts';
+import { kubeadmWorker } from '../../../support/hosts/layouts.ts';
 
 skipPauses();
 
@@ -79,6 +82,16 @@ describe('an unreachable node', () => {
     expect([await names({ isDrained: true }), await names({ isDrained: true }, true)]).toEqual([[], ['w1']]);
     await expect(names()).rejects.toMatchObject({ code: 'FENCE_REFUSED' });
   });
+});
+
+it('a new host needs evidence until it has joined, also if it has got its certificates', async () => {
+  const { facts } = (await healthyCluster(makeSpec())).machines.w2 ?? {};
+  if (facts === undefined) expect.fail('w2 has facts');
+  const { names } = scene(podOn('w2', 'db-0', 'StatefulSet'));
+  const certificates = { [facts.layout.caFile]: 'the CA' };
+  const withLayout = (layout: Layout) => names({ name: 'w2', facts: { ...facts, certificates, layout } }, true);
+  const joined = kubeadmWorker({ name: 'w2' });
+  expect([await withLayout(EMPTY_LAYOUT), await withLayout(joined)]).toEqual([['w2'], []]);
 });
 
 it.each([

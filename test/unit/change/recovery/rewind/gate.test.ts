@@ -5,19 +5,19 @@ import { type Rewind, rewindGate } from '../../../../../src/change/recovery/rewi
 import type { OlderApi } from '../../../../../src/change/recovery/rewind/older-api.ts';
 import type { KubeClient } from '../../../../../src/cluster/kube/client.ts';
 import type { Observation } from '../../../../../src/cluster/observed.ts';
+import { EMPTY_LAYOUT } from '../../../../../src/node/facts/layout.ts';
 import { podOn } from '../../../../helpers/api/pod-on.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
-import { healthyCluster } from '../../../../helpers/observed.ts';
 import { bareClusters, toolsFor } from '../../../../helpers/simulated-cluster/steps.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
 import { skipPauses } from '../../../../helpers/system/pauses.ts';
-import { withDead } from '../../up/scenario.ts';
+import { withDead, withFacts } from '../../up/scenario.ts';
+import { healthy } from './stage.ts';
 
 skipPauses();
 
 const spec = makeSpec();
 const newCluster = await bareClusters(spec);
-const healthy = await healthyCluster(spec);
 const withoutW1 = withDead(healthy, 'w1');
 const storedNode = (name: string) => [name, { name, uid: `uid-${name}`, bootId: '', systemUuid: '' }] as const;
 const OLDER: OlderApi = {
@@ -81,6 +81,14 @@ it('a lost site needs evidence: nodes that cluster.yaml lacks, and hosts that ma
 it('an empty host needs evidence while the older state cannot be read', async () => {
   const isMember: Rewind['isMember'] = (facts) => facts !== healthy.machines.cp2?.facts;
   expect(await scene('w2', {}, { preview: NO_API.present, present: undefined, isMember })(healthy)).toEqual(['cp2']);
+});
+
+it('a new host needs evidence until it has joined, also if it has got its certificates', async () => {
+  expect(healthy.machines.cp2?.facts?.certificates).toHaveProperty([EMPTY_LAYOUT.caFile]);
+  expect(await scene('w2', {}, NO_API)(withFacts(withoutW1, 'cp2', () => ({ layout: EMPTY_LAYOUT })))).toEqual([
+    'cp2',
+    'w1',
+  ]);
 });
 
 it.each([

@@ -15,10 +15,16 @@ import { recordingContext } from '../../../../helpers/context.ts';
 import { healthyCluster } from '../../../../helpers/observed.ts';
 import { recordingTools } from '../../../../helpers/recording-tools.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
+import { kubeadmWorker } from '../../../../support/hosts/layouts.ts';
 import { type Method, serveGrpc } from '../../../../support/san/grpc.ts';
+import { withFacts } from '../../up/scenario.ts';
 
 export const spec = makeSpec();
-export const healthy = await healthyCluster(spec);
+/** Each host has joined. */
+export const healthy = spec.machines.reduce(
+  (observed, { name }) => withFacts(observed, name, () => ({ layout: kubeadmWorker({ name }) })),
+  await healthyCluster(spec),
+);
 export const uid = (digit: number): string => '00000000-0000-0000-0000-000000000000'.replaceAll('0', `${digit}`);
 
 export interface Pod {
