@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { binaryKey, lookUpCache, partialDir } from '../../../../src/artifacts/cache.ts';
 import { releaseNetwork } from '../../../../src/artifacts/download/http.ts';
 import { downloadSource, findChecksum, parseSums } from '../../../../src/artifacts/download/releases.ts';
@@ -62,8 +62,14 @@ describe('download', () => {
       const body = content.subarray(start);
       response.writeHead(start > 0 ? 206 : 200, { 'content-length': body.length });
       if (body.length <= cutAfter) response.end(body);
-      else response.write(body.subarray(0, cutAfter), () => setTimeout(() => response.destroy(), 20));
+      else response.write(body.subarray(0, cutAfter), () => void storedPast(start).finally(() => response.destroy()));
     };
+  }
+
+  /** A cut loses what the client has not stored yet. */
+  function storedPast(start: number): Promise<void> {
+    const sizes = () => readdirSync(partialDir()).map((name) => statSync(join(partialDir(), name)).size);
+    return vi.waitFor(() => expect(Math.max(...sizes())).toBeGreaterThan(start), { timeout: 60_000, interval: 5 });
   }
 
   async function obtain(...wanted: BinaryRecipe[]) {
@@ -93,7 +99,7 @@ describe('download', () => {
     const starts = [0, ...ranges.slice(1).map((range) => Number(/^bytes=(\d+)-$/.exec(range ?? '')?.[1]))];
     const steps = starts.slice(1).map((start, index) => start - (starts[index] ?? 0));
     expect(steps.length).toBeGreaterThanOrEqual(4);
-    expect(steps.filter((step) => !(step >= 0 && step <= 70_000))).toEqual([]);
+    expect(steps.filter((step) => !(step > 0 && step <= 70_000))).toEqual([]);
     expect(await lookUpCache(binaryKey(runc))).toMatchObject({ state: 'cached', entry: { sha256: SUM } });
   });
 
