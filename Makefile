@@ -83,7 +83,7 @@ test-arm64: node_modules/.ready ## binaries and images for arm64 machines, under
 	@sh scripts/setup-host.sh arm64
 	@$(TEST) arm64
 
-test-conformance: setup ## Kubernetes' conformance tests on the cluster that init describes; an hour or two, and it resumes (root)
+test-conformance: setup ## Kubernetes' conformance tests on local machines with Cilium; an hour or two, and it resumes (root)
 	@$(TEST) conformance
 
 test-aws: setup setup-aws ## the Terraform module and the cloud controller manager, against an emulator of AWS (root)
