@@ -1,4 +1,4 @@
-// Kubernetes' [Conformance] tests on the default cluster. A run skips what an unfinished one passed.
+// Kubernetes' [Conformance] tests on local machines with Cilium. A run skips what an unfinished one passed.
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
