@@ -2,6 +2,8 @@
 import { createHash } from 'node:crypto';
 import { count } from '../../../core/terminal/format.ts';
 import { abbreviateNames } from '../../../core/text.ts';
+import { scaled } from '../../../core/time/time-factor.ts';
+import { sleep } from '../../../core/time/wait.ts';
 import { METALLB_NAMESPACE, metallb } from '../../../node/addons/metallb/metallb.ts';
 import { inspectWith, type NextStep, repairWith, repairWithUp } from '../../advice/next-step.ts';
 import type { V1Service } from '../../kube/api-types.ts';
@@ -22,6 +24,8 @@ import { checkBgpSessions } from './bgp-check.ts';
 import { type Pool, poolUse, usedUp } from './pool.ts';
 
 export const EXCLUDED_LABEL = 'node.kubernetes.io/exclude-from-external-load-balancers';
+/** A second apart. On a busy host, a new status took three seconds. */
+const HANDOVER_LOOKS = 5;
 const KUBECTL = `quorate kubectl -n ${METALLB_NAMESPACE}`;
 
 /** The fields of go.universe.tf/metallb/api/v1beta1 that are read here. */
@@ -54,31 +58,21 @@ export const announceAddresses: AddonCheck = {
   name: 'MetalLB',
   pods: { namespace: METALLB_NAMESPACE, names: ['controller', 'speaker'] },
   run: async (input) => {
-    const { kube, observed, seen } = input;
-    const [services, pools, states, byArp, byBgp] = await Promise.all([
+    const { kube, observed } = input;
+    const [services, pools, states, first] = await Promise.all([
       readBalancedServices(kube),
       listMetallb(input, 'ipaddresspools'),
       listMetallb(input, 'configurationstates'),
-      listMetallb(input, 'servicel2statuses'),
-      listMetallb(input, 'servicebgpstatuses'),
+      readAnnounced(input),
     ]);
-    const isLive = (node = '') => seen.nodes.some(({ name, ready }) => name === node && ready);
     // The states of speakers outlive their nodes.
     const invalid = states.find(
       ({ metadata, status }) =>
         status?.result === 'Invalid' &&
-        (metadata?.name === 'controller' || isLive(metadata?.name?.replace(/^speaker-/, ''))),
+        (metadata?.name === 'controller' || isLive(input, metadata?.name?.replace(/^speaker-/, ''))),
     );
     if (invalid !== undefined) return { summary: '', problems: [invalidConfiguration(input, invalid)] };
-    // A node that is cut off from the API goes on announcing. The condition `nodes-current` judges its rules.
-    const mayAnnounce = (node = '') => isLive(node) || isCandidate(input, node);
-    const servicesOf = (statuses: readonly Custom[]) =>
-      statuses.flatMap(({ status }) =>
-        mayAnnounce(status?.node) ? `${status?.serviceNamespace}/${status?.serviceName}` : [],
-      );
-    const onLink = servicesOf(byArp);
-    const announced = [...onLink, ...servicesOf(byBgp)];
-    const due = services.filter((one) => !announced.includes(nameOf(one)) && isOverdue(observed, changedAt(one)));
+    const due = services.filter((one) => !first.all.includes(nameOf(one)) && isOverdue(observed, changedAt(one)));
     const use = poolUse(pools, services);
     const pool = use && { used: use.used, limit: use.limit };
     const pending = services.filter((one) => !addressOf(one));
@@ -89,7 +83,12 @@ export const announceAddresses: AddonCheck = {
       due.filter((one) => pending.includes(one) && !starved.includes(one)),
     );
     const problems = [...(use && starved.length > 0 ? [usedUp(use, starved)] : []), ...stuck];
-    const silent = await unannounced(input, due.filter(addressOf));
+    const expected = await withEndpoints(input, due.filter(addressOf));
+    const { all: announced, onLink } = await afterHandover(input, expected, first);
+    const silent = await unannounced(
+      input,
+      expected.filter((one) => !announced.includes(nameOf(one))),
+    );
     const waits = pending.length === 0 ? '' : `, ${pending.length} without an address`;
     const summary = `${new Set(announced).size} of ${count(services.length, 'Service')}${waits}`;
     if (!usesBgp(input)) return { summary, problems: [...problems, ...silent], notes, pool };
@@ -103,6 +102,39 @@ export const announceAddresses: AddonCheck = {
     };
   },
 };
+
+/** Services as namespace/name. */
+interface Announced {
+  readonly all: readonly string[];
+  readonly onLink: readonly string[];
+}
+
+async function readAnnounced(input: AddonCheckInput): Promise<Announced> {
+  // A node that is cut off from the API goes on announcing. The condition `nodes-current` judges its rules.
+  const mayAnnounce = (node = '') => isLive(input, node) || isCandidate(input, node);
+  const servicesIn = async (plural: string) =>
+    (await listMetallb(input, plural)).flatMap(({ status }) =>
+      mayAnnounce(status?.node) ? `${status?.serviceNamespace}/${status?.serviceName}` : [],
+    );
+  const [onLink, routed] = await Promise.all([servicesIn('servicel2statuses'), servicesIn('servicebgpstatuses')]);
+  return { all: [...onLink, ...routed], onLink };
+}
+
+/** While an address moves, it has no status: the old one is deleted before a speaker writes the new one. */
+async function afterHandover(
+  input: AddonCheckInput,
+  expected: readonly V1Service[],
+  first: Announced,
+): Promise<Announced> {
+  let { all, onLink } = first;
+  for (let look = 0; look < HANDOVER_LOOKS && !expected.every((one) => all.includes(nameOf(one))); look++) {
+    await sleep(scaled(1_000), input.ctx);
+    const next = await readAnnounced(input);
+    // Another address may be moving by now.
+    [all, onLink] = [all.concat(next.all), onLink.concat(next.onLink)];
+  }
+  return { all, onLink };
+}
 
 /** It asks for no particular address or pool, and is not IPv6 only. */
 function takesAnyAddress({ metadata, spec }: V1Service): boolean {
@@ -149,8 +181,8 @@ async function unassigned({ kube, observed }: AddonCheckInput, services: readonl
 }
 
 /** No speaker announces a Service without ready endpoints, which is the application's own fault. */
-async function unannounced(input: AddonCheckInput, services: readonly V1Service[]): Promise<readonly AddonProblem[]> {
-  const silent: V1Service[] = [];
+async function withEndpoints(input: AddonCheckInput, services: readonly V1Service[]): Promise<readonly V1Service[]> {
+  const serving: V1Service[] = [];
   for (const service of services) {
     const { namespace, name } = service.metadata ?? {};
     const slices = await input.kube.list('EndpointSlice', {
@@ -162,8 +194,12 @@ async function unannounced(input: AddonCheckInput, services: readonly V1Service[
         slice.endpoints?.some(({ conditions }) => conditions?.ready !== false) &&
         isOverdue(input.observed, changedAt(slice)),
     );
-    if (isServing) silent.push(service);
+    if (isServing) serving.push(service);
   }
+  return serving;
+}
+
+async function unannounced(input: AddonCheckInput, silent: readonly V1Service[]): Promise<readonly AddonProblem[]> {
   if (silent[0] === undefined) return [];
   const { why, ...next } = await whyUnannounced(input, silent[0]);
   const names = silent.map((service) => `${nameOf(service)} (${addressOf(service)})`);
@@ -205,6 +241,10 @@ async function whyUnannounced(
     kind: 'inspect',
     does: 'shows which pools and nodes are advertised; with externalTrafficPolicy: Local, only nodes with its pods count',
   };
+}
+
+function isLive({ seen }: AddonCheckInput, node = ''): boolean {
+  return seen.nodes.some(({ name, ready }) => name === node && ready);
 }
 
 /** Its machine runs, and no label keeps addresses from it. */
