@@ -46,6 +46,10 @@ export function servingPorts(spec: ClusterSpec, machine: MachineSpec): readonly 
   ];
 }
 
+export function apiServerTarget(ports: readonly ServingPort[]): string | undefined {
+  return ports.find(({ name }) => name === 'kube-apiserver')?.target;
+}
+
 /** Programs that read their client certificate only when they start, with its file. */
 export const NEEDS_RESTART_TO_RELOAD: Readonly<Record<string, string>> = {
   'kube-controller-manager': '/etc/kubernetes/controller-manager.conf',

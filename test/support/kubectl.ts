@@ -38,9 +38,12 @@ export interface List<T> {
 }
 
 /** Its standard output; fails with what it said. */
-export async function kubectl(args: readonly string[], options: { input?: string } = {}): Promise<string> {
+export async function kubectl(
+  args: readonly string[],
+  options: { input?: string; env?: Readonly<Record<string, string>> } = {},
+): Promise<string> {
   const [program, env] = await programAndEnv();
-  const { stdout } = await execa(program, args, { env, timeout: 120_000, ...options });
+  const { stdout } = await execa(program, args, { timeout: 120_000, ...options, env: { ...env, ...options.env } });
   return stdout;
 }
 

@@ -5,9 +5,10 @@ import { readServingFacts } from '../../cluster/certificates/served.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { libraryCall } from '../../node/scripts/script.ts';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { servedPort } from '../../pki/inventory.ts';
-import { NEEDS_RESTART_TO_RELOAD, type ServingPort, servingPorts } from '../../pki/serving.ts';
+import { apiServerTarget, NEEDS_RESTART_TO_RELOAD, type ServingPort, servingPorts } from '../../pki/serving.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 
@@ -16,6 +17,7 @@ import type { Toolbox } from '../plan/toolbox.ts';
  * after up to 40 s.
  */
 const RELOAD_DEADLINE_MS = 150_000;
+const RECONNECT_SCRIPT = libraryCall('kubelet-connections', 'reconnect_to_kubelets');
 
 /**
  * `onUnresponsive`: whether to wait for ports that do not respond. 'let be' skips them, as when all certificates have
@@ -33,8 +35,9 @@ export async function awaitReloaded(
   const written = new Set(leaves.map(({ path }) => path));
   const ports = served.filter(({ path }) => path !== undefined && written.has(path));
   const programs = Object.entries(NEEDS_RESTART_TO_RELOAD).filter(([, path]) => written.has(path));
-  if (ports.length + programs.length === 0) return;
   const remote = tools.fleet.machine(machine.name);
+  await reconnectToKubelets(ctx, remote, machine.name, leaves, served);
+  if (ports.length + programs.length === 0) return;
   const onDisk = await readCertificates(ctx, remote, ports);
   const condition = `the components on ${machine.name} use their new certificates`;
   await waitFor(ctx, { condition, deadlineMs: RELOAD_DEADLINE_MS, intervalMs: 1_000 }, async () => {
@@ -50,6 +53,19 @@ export async function awaitReloaded(
     });
     return [...behind, ...old].join(', ') || true;
   });
+}
+
+async function reconnectToKubelets(
+  ctx: Context,
+  remote: Machine,
+  node: string,
+  leaves: readonly Pick<ExpectedCertificate, 'path'>[],
+  served: readonly ServingPort[],
+): Promise<void> {
+  const client = leaves.find(({ path }) => path.endsWith('/apiserver-kubelet-client.crt'));
+  const server = apiServerTarget(served);
+  if (client === undefined || server === undefined) return;
+  await remote.exec(ctx, ['sh', '-c', RECONNECT_SCRIPT, 'reconnect', client.path, server, node]);
 }
 
 async function readCertificates(

@@ -2,6 +2,7 @@
 # Written by quorate. Renews this machine's certificates that expire soon, without quorate and without the API:
 # systemctl start quorate-renew-certificates
 set -u
+. lib/kubelet-connections.sh
 . lib/lock.sh
 . lib/renew.sh
 . lib/renewal-site.sh
@@ -120,5 +121,9 @@ EOT
 for port in ${PORTS:-}; do
   wait_for presents "${port%%=*}" "${port#*=}" || give_up "${port%%=*} does not present ${port#*=}"
 done
+case " $renewed " in *" apiserver-kubelet-client "*)
+  # shellcheck disable=SC2154 # lib/renewal-site.sh sets $pki
+  reconnect_to_kubelets "$pki/apiserver-kubelet-client.crt" "${OWN_API_SERVER:-}" "${NODE:-}" ;;
+esac
 [ -z "$keyless" ] || report_keyless "$keyless"
 finish ok

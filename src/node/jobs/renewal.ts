@@ -2,6 +2,7 @@
 
 import { hostPort } from '../../core/network/host-port.ts';
 import { RENEW_BELOW_DAYS, URGENT_BELOW_DAYS } from '../../pki/problems.ts';
+import { apiServerTarget } from '../../pki/serving.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../../spec/types.ts';
 import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
@@ -79,6 +80,8 @@ function renewEnvironment({ spec, machine, facts: { layout } }: NodeInput): stri
   const planes = machine.role === 'control-plane' ? sorted(controlPlanes(spec)) : [];
   return `PORTS="${ports.join(' ')}"
 API_SERVERS="${planes.map(({ address }) => hostPort(address, port)).join(' ')}"
+OWN_API_SERVER="${apiServerTarget(served) ?? ''}"
+NODE="${machine.name}"
 HAS_MEMBER="${PLACEMENTS.members.has(spec, machine) ? 'yes' : ''}"
 `;
 }

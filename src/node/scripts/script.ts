@@ -31,6 +31,7 @@ import jobLock from './lib/job-lock.sh';
 import jobRecord from './lib/job-record.sh';
 import keptVolumes from './lib/kept-volumes.sh';
 import kernel from './lib/kernel.sh';
+import kubeletConnections from './lib/kubelet-connections.sh';
 import kubeletSetting from './lib/kubelet-setting.sh';
 import layout from './lib/layout.sh';
 import lease from './lib/lease.sh';
@@ -103,6 +104,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'job-record': jobRecord,
   'kept-volumes': keptVolumes,
   kernel,
+  'kubelet-connections': kubeletConnections,
   'kubelet-setting': kubeletSetting,
   layout,
   lease,

@@ -1,7 +1,8 @@
 // Certificates are renewed by the operator, and by a machine's own timer.
 import { expect } from 'vitest';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/checks/journal.ts';
-import { CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, onCluster, quorate } from '../../support/cli.ts';
+import { ADDRESSES, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, onCluster, quorate } from '../../support/cli.ts';
+import { kubectl } from '../../support/kubectl.ts';
 import { until } from '../../support/wait.ts';
 import type { Step } from '../step.ts';
 
@@ -47,21 +48,33 @@ async function expectStalePortFound(): Promise<void> {
   expect(stdout).toContain(`kubelet of cp1 serves a certificate other than ${path}`);
 }
 
+/** Without WebSockets, because kubectl repeats a request that fails with them. */
+async function expectFirstExecServed(...planes: readonly (typeof CONTROL_PLANES)[number][]): Promise<void> {
+  for (const name of planes) {
+    const exec = [`--server=https://${ADDRESSES[name]}:6443`, 'exec', 'daemonset/client', '--', 'echo', name];
+    expect(await kubectl(exec, { env: { KUBECTL_REMOTE_COMMAND_WEBSOCKETS: 'false' } })).toBe(name);
+  }
+}
+
 export const certificates: Step = {
   name: 'certificates',
   title: 'every leaf is renewed, on the disk and as it is served',
   run: async () => {
     const first = await leaves();
+    // An API server closes no connection for the first certificate that it uses.
+    await expectFirstExecServed(...CONTROL_PLANES);
     await onCluster('certs', 'renew', '--yes');
     const renewed = stepsOf(await lastRun(), 'renew');
     expect(renewed.map(({ machine }) => machine)).toEqual(expect.arrayContaining([...CONTROL_PLANES]));
     expectOneAfterAnother(renewed);
+    await expectFirstExecServed(...CONTROL_PLANES);
     const second = await leaves();
     expect(changedLeaves(first, second)).toEqual([...first.keys()]);
 
     await mustOnMachine('cp2', RENEW_AT_ONCE);
     const state = JSON.parse(await mustOnMachine('cp2', 'cat /var/lib/quorate/renewal/state.json'));
     expect(state).toMatchObject({ outcome: 'ok', renewed: expect.arrayContaining(['apiserver']) });
+    await expectFirstExecServed('cp2');
     const byTimer = changedLeaves(
       second,
       await until('every port presents its new certificate', leaves, { everyMs: 3_000 }),
