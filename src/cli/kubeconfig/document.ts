@@ -2,7 +2,7 @@ import { type Document, isMap, isScalar, isSeq, Pair, type YAMLMap, YAMLSeq } fr
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { FILE_LIMITS } from '../../core/files/limits.ts';
 import { readYamlDocument } from '../../core/formats/read-yaml.ts';
-import { quoteAmbiguousStrings, stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
+import { quoteAmbiguousStrings } from '../../core/formats/yaml.ts';
 
 export interface KubeconfigEntry {
   readonly name: string;
@@ -24,9 +24,8 @@ export class KubeconfigDocument {
   readonly #path: string;
 
   /** `path` is for messages. Throws KUBE_FAILED for a text that is not a kubeconfig. */
-  constructor(stored: string, path: string) {
+  constructor(text: string, path: string) {
     this.#path = path;
-    const text = stripTrailingDocumentMarker(stored);
     const document = this.#parse(text);
     this.#document = document;
     if (document.contents === null) document.contents = document.createNode({ apiVersion: 'v1', kind: 'Config' });

@@ -8,7 +8,6 @@ import { FILE_LIMITS } from '../../core/files/limits.ts';
 import { expandHome } from '../../core/files/paths.ts';
 import { readUserText } from '../../core/files/user-file.ts';
 import { ALL_ALIASES, readYamlDocument } from '../../core/formats/read-yaml.ts';
-import { stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
 import type { Io } from '../io.ts';
 
 export interface ContextFlags {
@@ -76,7 +75,7 @@ export async function readKubeconfigs(paths: readonly string[]): Promise<Kubecon
   const files: KubeconfigFile[] = [];
   for (const path of paths) {
     try {
-      files.push({ ...parseKubeconfig(stripTrailingDocumentMarker(await readUserText(path))), path });
+      files.push({ ...parseKubeconfig(await readUserText(path)), path });
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') continue;
       throw invalidKubeconfig(`cannot read the kubeconfig ${path}: ${messageOf(error)}`);

@@ -18,6 +18,7 @@ import {
 } from 'yaml';
 import { LINES_PER_VALUE, MAX_ALIASES, MAX_DEPTH, RefusedFile, TOO_DEEP, type YamlLimit } from '../files/limits.ts';
 import { oddCharacterIn } from '../text.ts';
+import { stripTrailingDocumentMarker } from './yaml.ts';
 
 /** For `toJS`. The library's own limit refuses 100 uses of one anchor. */
 export const ALL_ALIASES = { maxAliasCount: -1 } as const;
@@ -31,8 +32,9 @@ export interface ParsedYaml {
 type Options = ParseOptions & DocumentOptions & SchemaOptions;
 
 /** Merges `<<`, and allows repeated keys: the library's check takes quadratic time. Throws RefusedFile. */
-export function readYaml(text: string, limit: YamlLimit, options: Options = {}): ParsedYaml {
-  countLines(text, limit);
+export function readYaml(whole: string, limit: YamlLimit, options: Options = {}): ParsedYaml {
+  countLines(whole, limit);
+  const text = stripTrailingDocumentMarker(whole);
   // A value takes two characters or more.
   if (text.length > 2 * limit.values) countValues(text, limit);
   const lines = new LineCounter();

@@ -14,7 +14,6 @@ import {
 import { messageOf } from '../../core/errors.ts';
 import { FILE_LIMITS } from '../../core/files/limits.ts';
 import { ALL_ALIASES, readYaml } from '../../core/formats/read-yaml.ts';
-import { stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
 import { schemaAt } from '../json-schema.ts';
 import { extraDocumentsHint } from '../mistakes/other-tools.ts';
 import { formatPath, type SpecPath } from '../problem.ts';
@@ -56,7 +55,7 @@ export interface SpecDocument {
 
 /** Syntax errors are in the result. Throws RefusedFile. */
 export function readDocument(text: string): SpecDocument {
-  const { documents, lines } = readYaml(stripTrailingDocumentMarker(text), FILE_LIMITS.cluster);
+  const { documents, lines } = readYaml(text, FILE_LIMITS.cluster);
   const [document, second] = documents;
   const extra = second && new YAMLParseError([second.range[0], second.range[1]], 'MULTIPLE_DOCS', '');
   const error = firstError([...document.errors, ...(extra ? [extra] : [])], lines);

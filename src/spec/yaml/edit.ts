@@ -175,7 +175,7 @@ export function insertLines(text: string, { at, indent }: Pick<Place, 'at' | 'in
 }
 
 export function parseYamlData(text: string): unknown {
-  const source = stripTrailingDocumentMarker(normalizeLineEndings(text));
+  const source = normalizeLineEndings(text);
   const [document, second] = readYaml(source, FILE_LIMITS.cluster, { uniqueKeys: true }).documents;
   return document.errors.length === 0 && second === undefined ? document.toJS(ALL_ALIASES) : undefined;
 }

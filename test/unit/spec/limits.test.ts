@@ -56,6 +56,11 @@ describe('past a limit', () => {
     expect(() => readYaml('# a\n'.repeat(31), limit)).toThrow(/^it has more than 30 lines,/);
     expect(() => readYaml(`[${','.repeat(100)}]`, limit)).toThrow('with its comments and punctuation');
   });
+
+  it.each(['\n', '---\n'])('lines of %j after the last document count too', (line) => {
+    const text = `${clusterText('')}\n---\n${line.repeat(600_000)}`;
+    expect(said(text)).toEqual([expect.stringMatching(/more than 600,000 lines/)]);
+  });
 });
 
 describe('an ordinary file', () => {
