@@ -90,8 +90,9 @@ async function runTest(root: string, test: Test, runner: Runner, handsOver: bool
     date: new Date().toISOString().replace(/\.\d+/, ''),
   });
   const results = runner.resultsOf(test);
-  // A step that did not run keeps its earlier result, and so does one that a signal has cut short.
-  const ran = results.filter(({ state }) => state === 'passed' || (state === 'failed' && outcome !== undefined));
+  // A step that did not run keeps its earlier result. After the last pass, a signal may have cut a step short.
+  const end = outcome === undefined ? results.findLastIndex(({ state }) => state === 'passed') + 1 : results.length;
+  const ran = results.slice(0, end).filter(({ state }) => state === 'passed' || state === 'failed');
   const ofSteps = stepsOf(test.name).flatMap((step) => {
     const result = ran.find(({ name }) => name.startsWith(`${test.path}: ${step}: `));
     return result === undefined ? [] : [[stepKey(test.name, step), entryOf(result.state, result.durationMs)]];

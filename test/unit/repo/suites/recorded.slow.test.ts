@@ -150,6 +150,9 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
       'life/life failed',
       ...['reboot', 'replace', 'restore'].map((step) => `life/life:${step} passed`),
     ]);
+    // The signal came later than this failure.
+    await run({ 'life/life': () => undefined }, [life], ran({ replace: 'failed', restore: 'passed' }));
+    expect(outcomes()).toContain('life/life:replace failed');
   });
 
   it('reads entries without a date or a tree, and compares their time with the goal', () => {
