@@ -4,6 +4,7 @@ import { expect } from 'vitest';
 import type { V1Pod } from '../../../src/cluster/kube/api-types.ts';
 import type { ObjectOf } from '../../../src/cluster/kube/kinds.ts';
 import { messageOf } from '../../../src/core/errors.ts';
+import { AGNHOST } from '../../support/applications/image.ts';
 import { apply, get, kubectl } from '../../support/kubectl.ts';
 import { nodeNames } from '../machines.ts';
 import { BUSYBOX } from './images.ts';
@@ -15,13 +16,16 @@ const PORT = 8080;
 /** Several, because each goes to a random replica. */
 const REQUESTS = 6;
 const TIMEOUT_MS = 5_000;
-const SERVER = { image: BUSYBOX, command: ['httpd', '-f', '-p', String(PORT), '-h', '/etc'] };
+/** BusyBox's httpd queues only nine connections, so on a busy host it drops those of a steady client. */
+const SERVER = { image: AGNHOST, args: ['serve-hostname', `--port=${PORT}`], resources: { requests: { cpu: '20m' } } };
+/** It listens too, so that only a policy keeps another client out. */
+const CLIENT = { image: BUSYBOX, command: ['httpd', '-f', '-p', String(PORT), '-h', '/etc'] };
 
 const urlOf = (host: string): string => `http://${host}/hostname`;
 
 export async function applyWeb(): Promise<void> {
   const readinessProbe = { tcpSocket: { port: PORT }, periodSeconds: 3, timeoutSeconds: 3 };
-  const clients = podsOf('client', SERVER, { terminationGracePeriodSeconds: 1 });
+  const clients = podsOf('client', CLIENT, { terminationGracePeriodSeconds: 1 });
   const route = {
     parentRefs: [{ name: 'traefik', namespace: 'traefik' }],
     rules: [{ backendRefs: [{ name: 'web', port: 80 }] }],
