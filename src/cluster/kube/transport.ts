@@ -58,7 +58,7 @@ export interface ApiRequest {
   readonly body?: unknown;
   /** Names in lower case. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** The request may be sent twice. Default: only GET. */
+  /** The request may be sent twice. Default: only GET and dry runs. */
   readonly isIdempotent?: boolean;
   /** For the whole response, before scaling. */
   readonly timeoutMs?: number;
@@ -98,7 +98,7 @@ const ATTEMPTS = 3;
 export const FEW_CONNECTIONS = 4;
 
 export function isIdempotent(request: ApiRequest): boolean {
-  return request.isIdempotent ?? (request.method ?? 'GET') === 'GET';
+  return request.isIdempotent ?? ((request.method ?? 'GET') === 'GET' || request.query?.dryRun !== undefined);
 }
 
 /**
@@ -134,7 +134,7 @@ export async function createTransport(
       const attempt = (number: number): Promise<ApiResponse> => {
         const response = withOwnSignal(signals, async (signal) => {
           // After a reset nobody knows whether a write arrived, so it never risks a stale connection.
-          const mayShare = shared !== undefined && (isIdempotent(request) || request.query?.dryRun !== undefined);
+          const mayShare = shared !== undefined && isIdempotent(request);
           const answer = mayShare ? await shared.send(http2Headers(options), payload, signal) : undefined;
           if (answer === undefined && (number > 1 || !isIdempotent(request))) closeIdle();
           return decoded(answer ?? (await exchange(options, payload, signal, onSocket)));

@@ -86,13 +86,20 @@ it('reads that a load balancer cuts off are repeated on a new connection', async
   expect(sockets).toHaveLength(2);
 });
 
-it('a dry run is not repeated, and a write gets a connection of its own', async () => {
+it('a dry run that is cut off is repeated, so that no webhook gets the blame', async () => {
+  const { look, requests } = await start((request, response, all) =>
+    all.length === 1 ? cut(all) : response.end(JSON.stringify({ method: request.method })),
+  );
+  const trial = { method: 'POST', body: {}, query: { dryRun: 'All' } } as const;
+  expect(await look((kube) => kube.request('try', '/', trial))).toEqual({ method: 'POST' });
+  expect(requests).toEqual(['POST HTTP/2', 'POST HTTP/2']);
+});
+
+it('a write gets a connection of its own, and is not repeated', async () => {
   const { look, requests } = await start((_request, _response, all) => cut(all));
-  for (const query of [{ dryRun: 'All' }, {}]) {
-    const writing = look((kube) => kube.request('write', '/', { method: 'POST', body: {}, query }));
-    await expect(writing).rejects.toMatchObject({ code: 'API_UNREACHABLE' });
-  }
-  expect(requests).toEqual(['POST HTTP/2', 'POST HTTP/1']);
+  const writing = look((kube) => kube.request('write', '/', { method: 'POST', body: {} }));
+  await expect(writing).rejects.toMatchObject({ code: 'API_UNREACHABLE' });
+  expect(requests).toEqual(['POST HTTP/1']);
 });
 
 it.each<[string, Listener]>([
