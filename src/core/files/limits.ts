@@ -50,6 +50,13 @@ export function requireSize(bytes: number, { what, mib }: FileLimit): void {
   if (bytes > mib * 2 ** 20) throw new RefusedFile(`it is larger than ${mib} MiB, the limit for ${what}`);
 }
 
+export function requireLines(text: string, { values, what }: YamlLimit): void {
+  const [most, lineEnd] = [LINES_PER_VALUE * values, /\r\n?|\n/g];
+  for (let lines = 1; lineEnd.test(text); lines++)
+    if (lines > most)
+      throw new RefusedFile(`it has more than ${most.toLocaleString('en')} lines, the limit for ${what}`);
+}
+
 /** Returns the text. JSON.parse has no limit of its own. */
 export function requireShallowJson(text: string): string {
   let [depth, isInString] = [0, false];

@@ -4,7 +4,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { shellQuote } from '../text.ts';
-import { FILE_LIMITS, type FileLimit, RefusedFile, requireSize } from './limits.ts';
+import { FILE_LIMITS, type FileLimit, RefusedFile, requireLines, requireSize, type YamlLimit } from './limits.ts';
 
 let commandSignal: AbortSignal | undefined;
 
@@ -53,8 +53,11 @@ export async function readUserStream(stream: AsyncIterable<Buffer | string>, lim
 }
 
 /** The text for a parser, with \n at the end of its lines. Throws like readUserFile. */
-export async function readUserText(path: string, limit?: FileLimit): Promise<string> {
-  return withUnixLines(decodeText(await readUserFile(path, limit), path));
+export async function readUserText(path: string, limit: FileLimit | YamlLimit = FILE_LIMITS.small): Promise<string> {
+  const text = decodeText(await readUserFile(path, limit), path);
+  // Converting millions of line ends would take seconds.
+  if ('values' in limit) requireLines(text, limit);
+  return withUnixLines(text);
 }
 
 /** Without a byte order mark. `path` is for the message. Throws RefusedFile for anything but UTF-8. */

@@ -16,7 +16,7 @@ import {
   Parser,
   type SchemaOptions,
 } from 'yaml';
-import { LINES_PER_VALUE, MAX_ALIASES, MAX_DEPTH, RefusedFile, TOO_DEEP, type YamlLimit } from '../files/limits.ts';
+import { MAX_ALIASES, MAX_DEPTH, RefusedFile, requireLines, TOO_DEEP, type YamlLimit } from '../files/limits.ts';
 import { oddCharacterIn } from '../text.ts';
 import { stripTrailingDocumentMarker } from './yaml.ts';
 
@@ -33,7 +33,7 @@ type Options = ParseOptions & DocumentOptions & SchemaOptions;
 
 /** Merges `<<`, and allows repeated keys: the library's check takes quadratic time. Throws RefusedFile. */
 export function readYaml(whole: string, limit: YamlLimit, options: Options = {}): ParsedYaml {
-  countLines(whole, limit);
+  requireLines(whole, limit);
   const text = stripTrailingDocumentMarker(whole);
   // A value takes two characters or more.
   if (text.length > 2 * limit.values) countValues(text, limit);
@@ -73,13 +73,6 @@ const TOKENS_PER_VALUE = 10;
 
 const tooMany = ({ values, what }: YamlLimit, how: string): string =>
   `it has more than ${values.toLocaleString('en')} keys and values${how}, the limit for ${what}`;
-
-function countLines(text: string, { values, what }: YamlLimit): void {
-  const most = LINES_PER_VALUE * values;
-  for (let [lines, at] = [1, text.indexOf('\n')]; at >= 0; at = text.indexOf('\n', at + 1))
-    if (lines++ > most)
-      throw new RefusedFile(`it has more than ${most.toLocaleString('en')} lines, the limit for ${what}`);
-}
 
 /** The lexer needs no memory, and little of the parser's time. */
 function countValues(text: string, limit: YamlLimit): void {

@@ -50,6 +50,14 @@ describe('the limit', () => {
     await expect(readUserFile(path, limit)).rejects.toThrow(refusal);
   });
 
+  it.each(['\n', '\r\n', '\r'])('of lines counts %j as one', async (end) => {
+    const yaml = { ...limit, values: 10 };
+    writeFileSync(path, end.repeat(30));
+    expect(await readUserText(path, yaml)).toBe('\n'.repeat(30));
+    writeFileSync(path, end.repeat(31));
+    await expect(readUserText(path, yaml)).rejects.toThrow('it has more than 30 lines, the limit for a sample');
+  });
+
   it('ends a device without an end', async () => {
     await expect(readUserFile('/dev/zero', limit)).rejects.toThrow(refusal);
   });
