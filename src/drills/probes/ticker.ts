@@ -103,9 +103,10 @@ export function startTicking(
       for (let count = 0; count < atOnce; count += 1) begin();
     }
     // Missed ticks are skipped, not made up for in a burst. Timers may fire slightly early.
+    const now = recorder.now();
     do due += info.intervalMs;
-    while (due <= recorder.now());
-    timer = setTimeout(tick, Math.ceil(due - recorder.now()));
+    while (due <= now);
+    timer = setTimeout(tick, Math.ceil(due - now));
   };
   timer = setTimeout(tick, phaseMs);
   return {

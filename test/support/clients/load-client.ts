@@ -212,7 +212,7 @@ async function runSeries(
       last = await attempt({ isRetry: true });
     }
     if (last !== undefined && last !== NO_ANSWER) report.failures += 1;
-    await pause(next - Date.now());
+    await pause(Math.max(0, next - Date.now()));
   }
   return report;
 }
