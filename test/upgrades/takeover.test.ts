@@ -18,7 +18,16 @@ import {
 import { podNotes } from '../life/pod-notes.ts';
 import { print, timeOfDay } from '../life/step.ts';
 import { clustersOnHost } from '../support/checks/host-state.ts';
-import { addressOf, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, onCluster, ROOT } from '../support/cli.ts';
+import {
+  addressOf,
+  CLUSTER,
+  CLUSTER_FILE,
+  CONTROL_PLANES,
+  json,
+  mustOnMachine,
+  onCluster,
+  ROOT,
+} from '../support/cli.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { checkOutRelease, LAST_RELEASE, runRelease } from '../support/release.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
@@ -119,13 +128,18 @@ interface Report {
   readonly notes: readonly Note[];
 }
 
+/** The last release left the directory of local volumes open to the host's users. */
+const TRUE_NOTE = 'volumes-not-private';
+const noteIds = async (): Promise<readonly string[]> => (await json<Report>('status')).notes.map(({ id }) => id);
+const volumesMode = (): Promise<string> => mustOnMachine('cp2', 'stat --printf %a /opt/local-path-provisioner');
+
 describe('a cluster of the last release', () => {
-  it.each(['health --wait 3m', 'status', 'diagnose', 'plan'])('gets no new note from %s', async (command) => {
+  it.each(['health --wait 3m', 'status', 'diagnose', 'plan'])('gets no false note from %s', async (command) => {
     const words = command.split(' ');
     const { notes } = await json<Report>(...words);
     if (notes.length === 0) return;
     const before = JSON.parse(await released(...words, '-o', 'json')) as Report;
-    const added = notes.filter(({ id }) => !before.notes.some((note) => note.id === id));
+    const added = notes.filter(({ id }) => id !== TRUE_NOTE && !before.notes.some((note) => note.id === id));
     expect(added, JSON.stringify(added)).toEqual([]);
   });
 
@@ -143,9 +157,15 @@ describe('a cluster of the last release', () => {
     const database = new DatabaseClient(await serviceAddress('db'));
     onTestFinished(() => database.stop());
     await database.untilWritten();
+    expect((await noteIds()).includes(TRUE_NOTE)).toBe(!(await volumesMode()).endsWith('00'));
     await upUnderLoad('takeover', CLUSTER_FILE);
     await database.expectNothingLost();
     expect(await runningContainers()).toEqual(before);
+  });
+
+  it('has private volumes afterwards', async () => {
+    expect(await volumesMode()).toMatch(/00$/);
+    expect(await noteIds()).not.toContain(TRUE_NOTE);
   });
 
   it('keeps the network of its old pods, and starts new ones', async () => {
