@@ -1,6 +1,6 @@
 // No step needs what its own run has stopped: in each layout, each command finishes, or refuses before any change.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -53,7 +53,8 @@ vi.mock('../../../../src/artifacts/pull.ts', () => ({
   pullArtifacts: async (_ctx: unknown, wanted: readonly Artifact[]) =>
     wanted.map((artifact) => {
       const path = join(directory, `artifact-${artifact.version}`);
-      writeFileSync(path, artifact.version);
+      // A second write would empty the file while another host receives it.
+      if (!existsSync(path)) writeFileSync(path, artifact.version);
       return { artifact, path, sha256: sha256Of(artifact.version), sizeBytes: 1 };
     }),
 }));
