@@ -250,7 +250,7 @@ async function writeFirst({ session, file, flags }: Import, outputs: TerraformOu
     return { change: 'add', machine: name, fields };
   });
   const next = shellJoin(['quorate', 'up', ...fileOption(file)]);
-  const report: TerraformReport = { cluster: spec.name, file, written, changes, notes, next };
+  const report: TerraformReport = { cluster: spec.name, file, written, changes, notes, ...(written && { next }) };
   return { data: report, text: (theme) => renderImport(report, theme) };
 }
 

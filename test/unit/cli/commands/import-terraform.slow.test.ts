@@ -134,6 +134,14 @@ describe('machines that Terraform has made', () => {
     expect(read().slice(0, TEXT.length)).toBe(TEXT);
   });
 
+  it('do not send a dry run on to a file that it has not written', async () => {
+    rmSync(file);
+    const { data } = await importFrom(made(three), undefined, { dryRun: true });
+    expect(existsSync(file)).toBe(false);
+    expect(data).toMatchObject({ written: false });
+    expect(data).not.toHaveProperty('next');
+  });
+
   it('bring their load balancer to a new cluster only', async () => {
     const source = made(three, 'nlb.example.com');
     const { data } = await importFrom(source, cluster(...ALL));
