@@ -13,6 +13,7 @@ import type { BackupReport, EtcdRow, StatusReport } from '../../cluster/status/s
 import { describePendingJoins } from '../../cluster/view/pending-joins.ts';
 import { poweredOffText } from '../../cluster/view/powered-off.ts';
 import { liveRun } from '../../cluster/view/run.ts';
+import { describeUnknownQuorum } from '../../cluster/view/unknown-quorum.ts';
 import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -106,6 +107,7 @@ export function section(title: string, lines: readonly string[], { style }: Them
 function quorumLine({ quorum, failover, machines }: StatusReport, { style }: Theme): string {
   const off = poweredOffText(machines);
   if (off !== undefined) return `${style.red(off.headline)}: ${off.detail}`;
+  if (quorum.isUnknown) return `${style.yellow('unknown')}: ${describeUnknownQuorum(quorum)}`;
   const have = `${quorum.up} of ${count(quorum.voters, 'voter')} up, ${quorum.needed} needed`;
   if (quorum.survives < 0) return `${style.red('quorum lost')}: ${have}; writes are refused until it is back`;
   if (quorum.survives === 0) {

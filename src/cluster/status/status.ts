@@ -4,7 +4,7 @@ import type { PowerState } from '../../machines/machine.ts';
 import type { RehearsalState, SuccessfulBackup } from '../../node/facts/facts.ts';
 import { daysLeftByPath } from '../../pki/inspect.ts';
 import type { HeldWorkers } from '../../spec/settings/held-workers.ts';
-import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type Role } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers, type Role } from '../../spec/types.ts';
 import { peerRows } from '../cilium/mesh/notes.ts';
 import type { PeerStatus } from '../cilium/mesh/peers.ts';
 import { ownersEndpoint } from '../failover/owners-endpoint.ts';
@@ -36,7 +36,10 @@ export interface StatusReport {
     readonly vipHolders: readonly string[];
   };
   /** `survives` counts machines, whichever fail. `failover` says why it is less than the votes allow. */
-  readonly quorum: Quorum;
+  readonly quorum: Quorum & {
+    /** Too few voters respond, but those on unreachable machines may complete a quorum. */
+    readonly isUnknown?: true;
+  };
   /** Absent in recordings of older releases. */
   readonly failover?: Omit<Tolerance, 'survives'>;
   readonly etcd: readonly EtcdRow[];
@@ -151,7 +154,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
       vipHolders:
         spec.loadBalancer.type === 'external' ? (ownersEndpoint(spec, observed)?.holders ?? []) : observed.vipHolders,
     },
-    quorum: { ...quorum, survives },
+    quorum: { ...quorum, survives, ...(isQuorumUnknown(spec, observed) && { isUnknown: true }) },
     failover,
     etcd: members.map(etcdRow),
     apiServers: observed.apiServers.map((server) => ({ ...server, ...balancersOf(spec, observed, server.machine) })),
@@ -175,6 +178,14 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
     notes: healthNotes(spec, observed),
     ...(observed.run && { run: observed.run }),
   };
+}
+
+function isQuorumUnknown(spec: ClusterSpec, observed: Observation): boolean {
+  const { quorum, leader } = clusterView(spec, observed);
+  // Members that respond and have no leader show that the quorum is lost.
+  if (quorum.survives >= 0 || (quorum.up > 0 && leader === undefined)) return false;
+  const unseen = etcdMachines(spec).filter(({ name }) => observed.machines[name]?.state === 'unreachable');
+  return quorum.up + unseen.length >= quorum.needed;
 }
 
 function fenceWatcherStatus({ fencing }: ClusterSpec, { kube }: Observation): StatusReport['fenceWatcher'] {

@@ -4,10 +4,11 @@ import { toleranceCaveats } from '../../../cluster/failover/describe.ts';
 import type { Situation } from '../../../cluster/findings/finding.ts';
 import { describePendingJoins } from '../../../cluster/view/pending-joins.ts';
 import { poweredOffText } from '../../../cluster/view/powered-off.ts';
+import { describeUnknownQuorum } from '../../../cluster/view/unknown-quorum.ts';
 import { age, count } from '../../../core/terminal/format.ts';
 import type { ClusterState } from '../../monitor/picture.ts';
 
-/** good: nothing is down. warning: something is, or the next failure stops writes. bad: the cluster does not serve. */
+/** good: nothing is down. warning: something is, or the next failure stops writes. bad: it is not seen to serve. */
 export type Tone = 'good' | 'warning' | 'bad' | 'unknown';
 
 export interface HealthVerdict {
@@ -68,6 +69,8 @@ function words({ quorum, failover, endpoint, machines }: ClusterState['status'])
   const off = poweredOffText(machines);
   if (off !== undefined)
     return { tone: 'bad', headline: capitalised(off.headline), detail: formatSentence(off.detail) };
+  if (quorum.isUnknown)
+    return { tone: 'bad', headline: 'Quorum unknown', detail: formatSentence(describeUnknownQuorum(quorum)) };
   const { voters, up, needed, survives, designed } = quorum;
   const have = `${up} of ${count(voters, 'etcd voter')} up, ${needed} needed.`;
   if (survives < 0) {

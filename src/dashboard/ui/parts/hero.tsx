@@ -126,14 +126,16 @@ function Quorum({ quorum }: { readonly quorum: ClusterState['status']['quorum'] 
   const slots = voterSlots(quorum);
   const needed = slots.filter(({ isNeeded }) => isNeeded);
   const spare = slots.filter(({ isNeeded }) => !isNeeded);
+  const isLost = quorum.survives < 0 && !quorum.isUnknown;
+  const noSpare = quorum.isUnknown ? 'unknown' : 'none left';
   return (
     <div
       class="quorum"
       role="img"
       aria-label={`${quorum.up} of ${count(quorum.voters, 'voter')} up, ${quorum.needed} needed`}
     >
-      <Slots slots={needed} label={quorum.survives < 0 ? `${-quorum.survives} missing` : 'needed'} />
-      {spare.length > 0 && <Slots slots={spare} label={quorum.survives > 0 ? 'may fail' : 'none left'} />}
+      <Slots slots={needed} label={isLost ? `${-quorum.survives} missing` : 'needed'} />
+      {spare.length > 0 && <Slots slots={spare} label={quorum.survives > 0 ? 'may fail' : noSpare} />}
     </div>
   );
 }

@@ -75,6 +75,33 @@ describe('the status screen', () => {
     expect(screen({ ...rest, machines: unreachable })).toContain('quorum lost');
   });
 
+  it.each([
+    ['every machine', spec.machines.map(({ name }) => name)],
+    ['two control planes', ['cp2', 'cp3']],
+  ])('calls the quorum unknown if no member responds, and %s cannot be reached', (_which, names) => {
+    const { kube: _kube, etcd: _etcd, ...rest } = healthy;
+    const unreachable = Object.fromEntries(names.map((name) => [name, { name, state: 'unreachable' as const }]));
+    const shown = screen({ ...rest, machines: { ...rest.machines, ...unreachable } });
+    expect(shown).toContain('Quorum       unknown: 0 of 3 etcd voters seen, 2 needed; those on unreachable machines');
+    expect(shown).not.toContain('quorum lost');
+  });
+
+  it.each([
+    ['has no leader', (_id: string) => '0', 'quorum lost: 1 of 3 voters up'],
+    ['follows a leader', (id: string) => id, 'unknown: 1 of 3 etcd voters seen'],
+  ])('believes the only reachable member, which %s', (_what, leaderOf, line) => {
+    const seen = without(healthy, 'cp2', 'cp3');
+    const members = (seen.etcd?.members ?? []).map(({ status, ...member }) => ({
+      ...member,
+      ...(status && { status: { ...status, leaderId: leaderOf(status.leaderId) } }),
+    }));
+    const unreachable = Object.fromEntries(
+      ['cp2', 'cp3'].map((name) => [name, { name, state: 'unreachable' as const }]),
+    );
+    const machines = { ...seen.machines, ...unreachable };
+    expect(screen({ ...seen, machines, etcd: { alarms: [], members } })).toContain(`Quorum       ${line}`);
+  });
+
   it('shows dedicated load balancers, which have no node', async () => {
     const dedicated = makeSpec({ loadBalancers: 2 });
     const report = statusReport(dedicated, await healthyCluster(dedicated));

@@ -25,6 +25,13 @@ describe('the verdict', () => {
     expect(detail).toContain('connection refused');
   });
 
+  it('does not call the quorum lost when no machine can be reached', () => {
+    const { kube: _kube, etcd: _etcd, ...rest } = healthy.observed;
+    const states = Object.keys(rest.machines).map((name) => [name, { name, state: 'unreachable' }]);
+    const observed = { ...rest, machines: Object.fromEntries(states) };
+    expect(verdictOf(pictureOf({ ...healthy, observed })).headline).toBe('Quorum unknown');
+  });
+
   it('says what all voters together would survive, where some are down', () => {
     expect(verdictOf(pictureOf(switchedOff(healthy, 'cp2'))).detail).toContain(
       'With all voters up, the cluster survives 1.',
