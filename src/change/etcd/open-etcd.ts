@@ -1,4 +1,3 @@
-import { adviceFor } from '../../cluster/advice/advice.ts';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
 import { findMember, memberName } from '../../cluster/etcd/members.ts';
 import { readMemberStatus } from '../../cluster/etcd/membership.ts';
@@ -71,8 +70,7 @@ async function explainUnreachable(ctx: Context, fleet: Fleet): Promise<QuorateEr
   );
   throwIfAborted(ctx);
   const lines = machines.map(({ machine, said }) => `  ${machine}: ${said}`);
-  return new QuorateError('ETCD_UNAVAILABLE', `etcd has no quorum and does not answer\n${lines.join('\n')}`, {
-    hint: adviceFor(fleet.spec).etcdUnavailable,
+  return new QuorateError('ETCD_UNAVAILABLE', `no etcd member responds\n${lines.join('\n')}`, {
     data: { machines },
   });
 }

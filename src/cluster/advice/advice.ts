@@ -19,7 +19,6 @@ interface Advice {
   readonly afterManualJoin?: string;
   readonly addControlPlanes: string;
   readonly evenVoters: 'failed' | 'warning';
-  readonly etcdUnavailable: string;
   /** For a member that has lost its data, and for one that was removed by hand. */
   replaceMember(machine: string): NextStep;
   rejoinMember(machine: string): NextStep;
@@ -53,8 +52,6 @@ const own: Advice = {
   afterManualJoin: 'the token is for a worker; after the machine has joined, open the firewalls for it: quorate up',
   addControlPlanes: 'quorate init --control-planes 3',
   evenVoters: 'failed',
-  etcdUnavailable:
-    'start its machines with quorate machine start or quorate up; if their data is lost, restore a backup',
   replaceMember: (machine) =>
     repairWith(
       `quorate etcd member replace ${machine}`,
@@ -88,7 +85,6 @@ const kubeadm: Advice = {
   },
   addControlPlanes: 'add two control planes and an endpoint to cluster.yaml',
   evenVoters: 'warning',
-  etcdUnavailable: 'find the cause and its repair: quorate diagnose',
   replaceMember: (machine) =>
     repairWith(
       `quorate machine replace ${machine}`,
