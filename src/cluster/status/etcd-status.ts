@@ -6,6 +6,7 @@ import { peerAddress } from '../etcd/members.ts';
 import { describeQuorum } from '../etcd/quorum.ts';
 import { fragmentation } from '../etcd/space.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
+import { isQuorumUnknown } from '../view/unknown-quorum.ts';
 import { clusterView, type MemberView } from '../view/view.ts';
 
 export interface EtcdReport {
@@ -16,6 +17,8 @@ export interface EtcdReport {
     readonly needed: number;
     /** How many more voters may fail now; negative: quorum is lost by that many. */
     readonly survives: number;
+    /** Too few voters respond, but one follows a leader, so the others may be running. */
+    readonly isUnknown?: true;
     /** `3 voters, quorum 2, tolerates 1 failure`. */
     readonly text: string;
   };
@@ -68,12 +71,15 @@ export interface EtcdMember {
 }
 
 export function etcdReport(spec: ClusterSpec, etcd: ObservedEtcd): EtcdReport {
-  const { quorum, members, alarms } = clusterView(spec, { etcd });
+  const view = clusterView(spec, { etcd });
+  const { quorum, members, alarms } = view;
+  const silent = members.filter(({ isLearner, role }) => !isLearner && role === 'down');
+  const isUnknown = isQuorumUnknown(view, silent.length);
   const { voters, up, needed, survives } = quorum;
   const newest = Math.max(0, ...members.map(({ status }) => status?.raftIndex ?? 0));
   return {
     cluster: spec.name,
-    quorum: { voters, up, needed, survives, text: describeQuorum(voters) },
+    quorum: { voters, up, needed, survives, ...(isUnknown && { isUnknown }), text: describeQuorum(voters) },
     members: sorted(members.map((member) => memberRow(member, newest))),
     alarms,
   };

@@ -17,6 +17,7 @@ import { clusterBackups, type FailedBackup } from '../machines/backup-attempts.t
 import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
 import type { Observation } from '../observed.ts';
 import type { ObservedRun } from '../view/run.ts';
+import { isQuorumUnknown } from '../view/unknown-quorum.ts';
 import { clusterView, type MemberView, type Quorum } from '../view/view.ts';
 
 /** What `quorate status` shows, as data. */
@@ -142,6 +143,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
   }));
   const unread = spec.machines.flatMap(({ name }) => (observed.machines[name]?.facts === undefined ? [name] : []));
   const heldWorkers = ifPresent(observed.kube)?.record?.heldWorkers;
+  const isUnknown = isQuorumUnknown(clusterView(spec, observed), unreachableVoters(spec, observed));
   return {
     cluster: spec.name,
     kubernetesVersion: ifPresent(observed.kube)?.version ?? spec.kubernetesVersion,
@@ -154,7 +156,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
       vipHolders:
         spec.loadBalancer.type === 'external' ? (ownersEndpoint(spec, observed)?.holders ?? []) : observed.vipHolders,
     },
-    quorum: { ...quorum, survives, ...(isQuorumUnknown(spec, observed) && { isUnknown: true }) },
+    quorum: { ...quorum, survives, ...(isUnknown && { isUnknown }) },
     failover,
     etcd: members.map(etcdRow),
     apiServers: observed.apiServers.map((server) => ({ ...server, ...balancersOf(spec, observed, server.machine) })),
@@ -180,12 +182,8 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
   };
 }
 
-function isQuorumUnknown(spec: ClusterSpec, observed: Observation): boolean {
-  const { quorum, leader } = clusterView(spec, observed);
-  // Members that respond and have no leader show that the quorum is lost.
-  if (quorum.survives >= 0 || (quorum.up > 0 && leader === undefined)) return false;
-  const unseen = etcdMachines(spec).filter(({ name }) => observed.machines[name]?.state === 'unreachable');
-  return quorum.up + unseen.length >= quorum.needed;
+function unreachableVoters(spec: ClusterSpec, { machines }: Observation): number {
+  return etcdMachines(spec).filter(({ name }) => machines[name]?.state === 'unreachable').length;
 }
 
 function fenceWatcherStatus({ fencing }: ClusterSpec, { kube }: Observation): StatusReport['fenceWatcher'] {

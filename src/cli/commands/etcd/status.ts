@@ -1,6 +1,7 @@
 import { inspectEtcd } from '../../../change/etcd/open-etcd.ts';
 import { openFleet } from '../../../change/open/open-fleet.ts';
 import { type EtcdMemberRow, type EtcdReport, etcdReport } from '../../../cluster/status/etcd-status.ts';
+import { describeUnknownQuorum } from '../../../cluster/view/unknown-quorum.ts';
 import { bytes, percent } from '../../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
@@ -69,6 +70,7 @@ function errorLines(members: readonly EtcdMemberRow[], { style, glyphs }: Theme)
 }
 
 function quorumLine({ quorum }: EtcdReport, { style, glyphs }: Theme): string {
+  if (quorum.isUnknown) return style.yellow(`${glyphs.warning} quorum unknown: ${describeUnknownQuorum(quorum)}`);
   const now = `${quorum.up} of ${quorum.voters} up`;
   if (quorum.survives > 0) return `${style.green(glyphs.ok)} ${quorum.text}; ${now}`;
   const next = quorum.survives < 0 ? 'quorum lost' : 'the next failure stops writes';

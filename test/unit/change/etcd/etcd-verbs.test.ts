@@ -313,6 +313,18 @@ describe('the report', () => {
     expect(report.alarms).toEqual([{ memberId: 'ff', alarm: 'CORRUPT' }]);
   });
 
+  it('calls the quorum unknown if the only responding member follows a leader, and lost if it has none', () => {
+    const alone = unreachable('cp1', unreachable('cp3', healthy));
+    const quorumOf = ({ etcd }: Seen) => etcdReport(spec, etcd ?? expect.fail('answers')).quorum;
+    expect(quorumOf(alone)).toMatchObject({ up: 1, survives: -1, isUnknown: true });
+
+    const leaderless = withMembers(alone, (member) =>
+      member.status ? { ...member, status: { ...member.status, leaderId: '0' } } : member,
+    );
+    expect(quorumOf(leaderless)).toMatchObject({ up: 1, survives: -1 });
+    expect(quorumOf(leaderless)).not.toHaveProperty('isUnknown');
+  });
+
   it('says which member has no machine in cluster.yaml', () => {
     const stuck = withMembers(healthy, (member) => member, [LEARNER]);
     const list = memberList(spec, stuck.etcd ?? expect.fail('answers'));
