@@ -39,7 +39,7 @@ function asking(session: Session, question: (plan: PlanReport) => Pick<Question,
 }
 
 export const LOSS_CONFIRMATION =
-  'the name of the cluster, instead of typing it, and the other names that the plan asks for: prod,w1';
+  'the name of the cluster, instead of typing it, and the other names that the plan asks for: prod,w1,shop/cache';
 
 export function planSummary(plan: PlanReport): ConfirmationPrompt {
   return { details: (theme) => renderPlan(plan, theme), warnings: planWarnings(plan) };

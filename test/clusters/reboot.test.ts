@@ -185,7 +185,8 @@ it('names the volumes that a replaced worker loses, and their pods stay Pending 
   expect((await attempt('machine', 'replace', 'w2')).stderr).toMatch(
     /and delete the data of .*default\/data-notes-0 \(2Gi on w2\)/,
   );
-  const { volumes = [] } = await json<ChangeReport>('machine', 'replace', 'w2', '--yes', '--confirm', 'w2');
+  const claims = 'default/data-notes-0,ledger/data-ledger-2';
+  const { volumes = [] } = await json<ChangeReport>('machine', 'replace', 'w2', '--yes', '--confirm', claims);
   const lost = volumes.map(({ claim, size, machine, data }) => `${claim} ${size} ${machine} ${data}`);
   expect(lost.sort()).toEqual(['default/data-notes-0 2Gi w2 deleted', 'ledger/data-ledger-2 1Gi w2 deleted']);
   for (const [namespace, name] of [

@@ -250,6 +250,7 @@ it('finishes after a power cut of the source during the last copy, and no pipeli
   const { exitCode, stderr } = await attempt('up', '--yes');
   configure();
   expect([exitCode, stderr]).toEqual([3, expect.stringContaining('cannot finish its move')]);
+  expect(stderr).toContain(`--confirm default/${CLAIM}`);
   await switchOn(source);
   expect(await holders()).toEqual([]);
   await must(...drain(source));

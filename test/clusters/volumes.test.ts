@@ -120,7 +120,7 @@ it('brings a deleted volume back with a restore of the whole cluster', async () 
 
 it('shows the volume of a replaced machine as missing, though no pod waits for it', async () => {
   await run('kubectl -n notes delete statefulset db --cascade=foreground; kubectl uncordon worker2');
-  await run('quorate machine replace worker1 --yes --confirm worker1');
+  await run('quorate machine replace worker1 --yes --confirm notes/data-db-0');
   const status = await run('quorate status');
   expect(status).toContain('the volume of claim notes/data-db-0 (1Gi on worker1) is missing');
   expect(status).not.toContain('no warnings');
@@ -139,6 +139,7 @@ it("returns the files of a lost disk on another worker, by the guide's recipe fo
     );
   expect(print(await reader.follow(section(guide, 'Back up volumes with Velero')))).toMatch(/^db-0 +data +Completed/m);
   await run('BACKUP=$(kubectl -n velero get backups -o jsonpath={.items[0].metadata.name})');
+  await until("the recipe's claim is the only one", async () => !(await run('kubectl get pv')).includes('notes/'));
   await run('quorate machine kill worker1 --yes');
   expect(print(await reader.follow(section(guide, 'Restore a lost disk')))).toContain('status: Completed');
   await ready('shop');

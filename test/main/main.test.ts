@@ -164,33 +164,57 @@ describe('a cluster of three control planes and two workers', () => {
     expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
   });
 
-  it("removes the worker of a pinned pod only if its name is given, and then moves the pod's volume", async () => {
-    const metadata = { name: 'keeper' };
-    const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
-    const command = ['sh', '-c', 'echo kept > /data/only-copy; sleep 3600'];
-    const volumeMounts = [{ name: 'data', mountPath: '/data' }];
-    const pod = {
-      nodeSelector: { 'kubernetes.io/hostname': 'w2' },
-      terminationGracePeriodSeconds: 1,
-      containers: [{ name: 'keeper', image: 'busybox:1.37.0-musl', command, volumeMounts }],
-      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'keeper' } }],
+  it('gives up the volume of a pinned pod only by its claim, and no other volume with it', async () => {
+    const withVolume = (name: string, nodeSelector: object) => {
+      const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+      const command = ['sh', '-c', 'echo kept > /data/only-copy; sleep 3600'];
+      const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+      const pod = {
+        nodeSelector,
+        terminationGracePeriodSeconds: 1,
+        containers: [{ name, image: 'busybox:1.37.0-musl', command, volumeMounts }],
+        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }],
+      };
+      return [
+        { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name }, spec: claim },
+        { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: pod },
+      ];
     };
-    await apply(
-      { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec: claim },
-      { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
-    );
-    const read = (machine = 'w2') => mustOnMachine(machine, `cat ${LOCAL_VOLUMES_DIR}/*_keeper/only-copy`);
-    await until('the pod has written its volume', () => read());
+    const read = async (machine: string) =>
+      (
+        await mustOnMachine(
+          machine,
+          `cat ${LOCAL_VOLUMES_DIR}/*_keeper/only-copy ${LOCAL_VOLUMES_DIR}/*_ledger/only-copy`,
+        )
+      ).trim();
+    await kubectl(['cordon', 'w1']);
+    await apply(...withVolume('keeper', { 'kubernetes.io/hostname': 'w2' }), ...withVolume('ledger', {}));
+    await until('the pods have written their volumes', () => read('w2'));
+    await kubectl(['uncordon', 'w1']);
     const file = await variant((document) => document.deleteIn(['spec', 'machines', 4]));
-    const { exitCode, stdout, stderr } = await quorate(['up', '--yes', '-f', file, '-o', 'json']);
-    const { hint, message }: QuorateError = JSON.parse(stdout || stderr).error;
-    expect([exitCode, hint]).toEqual([3, expect.stringContaining(`quorate up --yes -f ${file} -o json --confirm w2`)]);
+    const removal = ['up', '--yes', '-f', file, '-o', 'json'];
+    const refusalOf = async (names: string): Promise<QuorateError> => {
+      const { exitCode, stdout, stderr } = await quorate([...removal, '--confirm', names]);
+      expect(exitCode, stderr).toBe(3);
+      return JSON.parse(stdout || stderr).error;
+    };
+    const { hint, message } = await refusalOf('w2');
+    expect(hint).toContain(`quorate ${removal.join(' ')} --confirm default/keeper`);
     expect(message).toContain("w1 does not match the pod's nodeSelector");
-    expect(await read()).toContain('kept');
-    const removal = await mustRun(['up', '--yes', '-f', file, '-o', 'json', '--confirm', 'w2']);
-    // The drain has deleted the pod that tied the volume to w2.
-    expect(JSON.parse(removal.stdout).volumes).toMatchObject([{ claim: 'default/keeper', data: 'moved' }]);
-    expect(await read('w1')).toContain('kept');
+    expect(message).not.toContain('default/ledger');
+
+    await kubectl(['cordon', 'w1']);
+    expect((await refusalOf('default/keeper')).data?.confirm).toEqual(['default/ledger']);
+    await kubectl(['uncordon', 'w1']);
+    expect(await read('w2')).toBe('kept\nkept');
+
+    const { volumes } = JSON.parse((await mustRun([...removal, '--confirm', 'default/keeper'])).stdout);
+    // The drain has deleted the pod that tied the keeper's volume to w2.
+    expect(volumes).toMatchObject([
+      { claim: 'default/ledger', data: 'moved' },
+      { claim: 'default/keeper', data: 'moved' },
+    ]);
+    expect(await read('w1')).toBe('kept\nkept');
   });
 
   it('is gone after down, and a second down has nothing to do', async () => {

@@ -58,6 +58,7 @@ it('a wipe keeps the data of a mounted volume', async () => {
   } finally {
     await kubectl(['delete', 'pod,pvc,pv', 'orders', '--force', '--ignore-not-found', '--wait=false']);
     await kubectl(['delete', 'node', worker.name]);
-    await onCluster('reset', worker.name, '--yes', '--confirm', worker.name);
+    // Its PersistentVolume may still exist, bound or released.
+    await onCluster('reset', worker.name, '--yes', '--confirm', 'default/orders,default/orders@orders');
   }
 });

@@ -237,7 +237,7 @@ async function applyOnce(
   if (agreed.changes > 0) {
     await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
     await requireBundledPackages(ctx, settings.bundle, fleet.spec, observed);
-    await agreeTo(agreed, settings);
+    await agreeTo(agreed, observed, settings);
   }
   if (agreed.changes > 0 || agreed.incomplete !== undefined) return run(ctx, cluster, plan, agreed, settings);
   // Nothing is left of an interrupted run but its lock.
@@ -359,7 +359,7 @@ function run(
       ctx.emit('note', { text: 'the cluster has changed since the plan was made' });
       const explained = await explainPlan(ctx, fleet, planned);
       confirmed = { ...describePlan({ fleet, observed }, plan, explained), incomplete: agreed.incomplete };
-      await agreeTo(confirmed, settings);
+      await agreeTo(confirmed, observed, settings);
     }
     await evidence.obtain(alone, effects);
     const earlier = readsApi ? seen : observed;

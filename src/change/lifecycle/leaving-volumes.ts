@@ -6,11 +6,13 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { explainDrain } from '../applications/explain-drain.ts';
 import type { AffectedVolume } from '../plan/affected-volumes.ts';
+import type { Declared } from '../plan/irreversible.ts';
 import type { Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
-import { dataStranded, explainMoves, shownMoves } from '../volumes/move/explain.ts';
+import { dataDeleted, dataOutOfReach, dataStranded } from '../volumes/lost-data.ts';
+import { explainMoves, shownMoves } from '../volumes/move/explain.ts';
 import { type MovePlan, namesIn } from '../volumes/move/plan.ts';
-import { dataDeleted, explainWipe } from '../volumes/removal.ts';
+import { explainWipe } from '../volumes/removal.ts';
 import { moveVolumes } from './move-volumes.ts';
 import { modeFor } from './out-of-service.ts';
 
@@ -26,6 +28,10 @@ interface Departure {
 
 interface LeavingVolumes {
   move(ctx: Context, tools: Toolbox): Promise<readonly AffectedVolume[]>;
+  /** What the removal of the node strands, if no drain comes first. */
+  outOfReach(ctx: Context, tools: Reader): Promise<readonly Declared[]>;
+  /** The gate of `ofWipe`, for a wipe that comes before its step. Throws CONFIRMATION_NEEDED. */
+  requireGivenUp(ctx: Context, tools: Toolbox): Promise<void>;
   readonly ofDrain: Pick<Step, 'explain' | 'irreversible'>;
   readonly ofWipe: Pick<Step, 'explain' | 'irreversible'>;
 }
@@ -50,12 +56,16 @@ export function leavingVolumes(spec: ClusterSpec, observed: Observation, departu
     const moved = namesIn(plan?.moves ?? []);
     return { name, node, state, isReplaced, deletes: departure.deletes(tools.fleet), moved };
   };
+  const deleted = async (ctx: Context, tools: Reader, isDue: boolean) =>
+    isNode(machine) && state !== 'absent' ? dataDeleted(ctx, tools, await wipe(ctx, tools, isDue)) : [];
   return {
     move: async (ctx, tools) => {
       const accept = (stuck: MovePlan['stuck']) => tools.run.evidence.obtain(ctx, dataStranded(stuck));
       const mode = modeFor(spec, observed, machine);
       return isMoving ? moveVolumes(ctx, tools, { ...request, machine, mode, accept }) : [];
     },
+    outOfReach: async (ctx, tools) => (isAlive(machine) ? [] : dataOutOfReach(ctx, tools, await wipe(ctx, tools))),
+    requireGivenUp: async (ctx, tools) => tools.run.evidence.obtain(ctx, await deleted(ctx, tools, true)),
     ofDrain: {
       explain: async (ctx, tools) => {
         const { moves } = await shown(ctx, tools);
@@ -66,8 +76,7 @@ export function leavingVolumes(spec: ClusterSpec, observed: Observation, departu
     },
     ofWipe: {
       explain: async (ctx, tools) => (isNode(machine) ? explainWipe(ctx, tools, await wipe(ctx, tools)) : []),
-      irreversible: async (ctx, tools, isDue) =>
-        isNode(machine) ? dataDeleted(ctx, tools, await wipe(ctx, tools, isDue)) : [],
+      irreversible: deleted,
     },
   };
 }

@@ -15,7 +15,6 @@ import { handOverLeadership } from '../machine/hand-over.ts';
 import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import type { PendingRecovery } from '../plan/workload-record.ts';
-import { movesCutShort } from '../volumes/move/explain.ts';
 import { endMoves } from '../volumes/move/finish.ts';
 import type { Backend } from './backend.ts';
 import { podsFreed, releaseVolumes, writersLeft } from './free-pods.ts';
@@ -84,11 +83,11 @@ export function retireSteps(
     await endMoves(ctx, tools, name, 'leave');
     if ((await writersLeft(ctx, tools, name)).length > 0) {
       // They outlive their kubelet, so only the wipe stops them.
-      if (facts !== undefined || tools.fleet.provider) await wipe(ctx, tools);
-      if (facts !== undefined && !isWiped)
-        throw new QuorateError('MACHINE_UNREACHABLE', `${name} has become unreachable before its pods were stopped`, {
-          hint: 'run the same command again',
-        });
+      if (facts !== undefined || tools.fleet.provider) {
+        await volumes.requireGivenUp(ctx, tools);
+        await wipe(ctx, tools);
+      }
+      if (facts !== undefined && !isWiped) throw unstoppedError(name);
       await releaseVolumes(ctx, tools, name);
     }
     await removeNode(ctx, tools, name, facts !== undefined && !isWiped);
@@ -103,11 +102,17 @@ export function retireSteps(
       explain: state === 'absent' ? volumes.ofWipe.explain : undefined,
       irreversible: async (c, t, isDue) => [
         ...(await podsFreed(c, t, { name, facts, isReplaced, isDrained: isAlive }, isDue)),
-        ...(isAlive ? [] : await movesCutShort(c, t, name)),
+        ...(await volumes.outOfReach(c, t)),
       ],
     }),
     ...step(state !== 'absent', 'wipe', backend.wipe.title, wipe, volumes.ofWipe),
   ];
+}
+
+function unstoppedError(name: string): QuorateError {
+  return new QuorateError('MACHINE_UNREACHABLE', `${name} has become unreachable before its pods were stopped`, {
+    hint: 'run the same command again',
+  });
 }
 
 /** What the run waits for once the new machine has joined. What had its data on the old disk cannot recover. */

@@ -10,8 +10,8 @@ import { killProgram } from '../machine/processes.ts';
 import { stopEtcdMember } from '../own/stop-member.ts';
 import { affected, volumeDetail } from '../plan/affected-volumes.ts';
 import type { Step, StepDetail } from '../plan/step.ts';
-import { volumesOnDisk } from '../volumes/on-disk.ts';
-import { deletesData, findDirectories, findKeptData } from '../volumes/removal.ts';
+import { diskDeleted } from '../volumes/lost-data.ts';
+import { findDirectories, findKeptData } from '../volumes/removal.ts';
 import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
 
 interface Fence {
@@ -51,7 +51,7 @@ function ownLostMachine(
   return {
     title: `delete ${name} and its disk, and keep its etcd data on this host`,
     explain: (ctx, { fleet }) => explainVolumes(ctx, fleet, name),
-    irreversible: async (_ctx, { fleet }) => deletesData(name, await volumesOnDisk(fleet, name)),
+    irreversible: (_ctx, { fleet }) => diskDeleted(fleet, name),
     run: async (ctx, { fleet }) => {
       await provider.destroy(ctx, fleet.spec, machine, { keepsEtcdData: true });
       ctx.emit('machine.changed', { machine: name, state: 'destroyed' });

@@ -13,24 +13,30 @@ async function entries(directory: string): Promise<readonly string[]> {
   return found.filter((one) => !one.isFile() || one.name === MOVED_MARK_NAME).map(({ name }) => name);
 }
 
-/**
- * The claims as `namespace/name`, also deleted ones whose data is kept. Empty for a host over SSH. What a moved volume
- * has left behind outlives the disk. `moving`: volumes that will have moved.
- */
-export async function volumesOnDisk(
-  { provider, spec }: Fleet,
-  name: string,
-  moving: readonly string[] = [],
-): Promise<readonly string[]> {
+export interface VolumeOnDisk {
+  /** The PersistentVolume's name. */
+  readonly name: string;
+  /** `namespace/name` */
+  readonly claim: string;
+  /** Its claim was deleted. */
+  readonly isKept: boolean;
+}
+
+/** Empty for a host over SSH. What a moved volume has left behind outlives the disk, so it is omitted. */
+export async function volumesOnDisk({ provider, spec }: Fleet, name: string): Promise<readonly VolumeOnDisk[]> {
   const disk = provider?.filesOf?.(spec, name);
   if (disk === undefined) return [];
   const volumes = join(disk, LOCAL_VOLUMES_DIR);
   const store = join(volumes, KEPT_DIR_NAME);
   const kept = await Promise.all((await entries(store)).map((entry) => entries(join(store, entry))));
-  // local-path-provisioner names a directory after its volume, namespace and claim.
-  const names = [...(await entries(volumes)), ...kept.filter((one) => !one.includes(MOVED_MARK_NAME)).flat()];
-  return names.flatMap((entry) => {
-    const [, volume, namespace, claim] = /^(pvc-[^_]+)_(.+)_(.+)$/.exec(entry) ?? [];
-    return volume === undefined || moving.includes(volume) ? [] : `${namespace}/${claim}`;
+  const deleted = kept.filter((one) => !one.includes(MOVED_MARK_NAME)).flat();
+  return [...named(await entries(volumes), false), ...named(deleted, true)];
+}
+
+/** local-path-provisioner names a directory after its volume, namespace and claim. */
+function named(directories: readonly string[], isKept: boolean): readonly VolumeOnDisk[] {
+  return directories.flatMap((directory) => {
+    const [, name, namespace, claim] = /^(pvc-[^_]+)_(.+)_(.+)$/.exec(directory) ?? [];
+    return name === undefined ? [] : { name, claim: `${namespace}/${claim}`, isKept };
   });
 }

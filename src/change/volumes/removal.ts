@@ -6,9 +6,7 @@ import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import { type ClaimedVolume, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { bytes } from '../../core/terminal/format.ts';
-import { abbreviateNames } from '../../core/text.ts';
 import { scaledTimeout } from '../../core/time/time-factor.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -16,13 +14,11 @@ import type { PowerState } from '../../machines/machine.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import { isNode } from '../../spec/types.ts';
 import { affected, type Listed, shortName, volumeDetail } from '../plan/affected-volumes.ts';
-import type { Declared } from '../plan/irreversible.ts';
 import type { StepDetail } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { incompletePlan } from '../plan/warnings.ts';
 import { listAllKept } from './kept.ts';
 import listVolumes from './list-volumes.sh';
-import { volumesOnDisk } from './on-disk.ts';
 
 /** An API server that is down takes half a minute to time out. */
 const API_DEADLINE_MS = 8_000;
@@ -32,7 +28,7 @@ export function isDeleted({ path = '' }: Listed, deletes: readonly string[]): bo
   return deletes.some((directory) => directory === '/' || `${path}/`.startsWith(`${directory}/`));
 }
 
-interface Wipe {
+export interface Wipe {
   readonly name: string;
   readonly node: ObservedNode | undefined;
   readonly state: PowerState;
@@ -62,23 +58,6 @@ export async function explainWipe(
   } catch (error) {
     return incompletePlan(error, `the volumes on ${name} cannot be listed, and their data may be deleted`);
   }
-}
-
-/** The wipe deletes the only copy of these volumes. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function dataDeleted(
-  ctx: Context,
-  tools: Pick<Toolbox, 'fleet' | 'kube'>,
-  { name, node, state, deletes, moved = [] }: Wipe,
-): Promise<readonly Declared[]> {
-  if (state === 'unreachable' && tools.fleet.provider === undefined) return [];
-  const volumes = (await readVolumes(await tools.kube(ctx))).filter((one) => !moved.includes(one.name));
-  const claims = volumes.filter((one) => one.path && isOnNode(one, name, node) && isDeleted(one, deletes));
-  return deletesData(name, [...claims.map(({ claim }) => claim), ...(await volumesOnDisk(tools.fleet, name, moved))]);
-}
-
-export function deletesData(name: string, claims: readonly string[]): readonly Declared[] {
-  const text = `${name} has the only copy of the data of ${abbreviateNames([...new Set(claims)])}, and loses it`;
-  return claims.length === 0 ? [] : [{ effect: 'deletes-data', name, text: escapeControlCharacters(text) }];
 }
 
 export interface PlacedVolume extends Listed, Pick<ClaimedVolume, 'createdMs'> {

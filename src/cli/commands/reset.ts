@@ -19,9 +19,10 @@ import { volumeResults } from '../screens/volumes.ts';
 export const command: CommandDefinition = {
   kind: 'Reset',
   description:
-    'Drains a machine, removes its etcd member if etcd keeps its quorum, deletes its Node, and removes all cluster files and data from it. A machine that quorate created is destroyed; on other hosts Debian packages and local volumes stay. The plan names the volumes on the machine. Deleting them, or freeing the stateful pods of an unreachable machine, needs its name, and --yes is not enough. The machine is still in cluster.yaml, so the next quorate up adds it again.',
+    'Drains a machine, removes its etcd member if etcd keeps its quorum, deletes its Node, and removes all cluster files and data from it. A machine that quorate created is destroyed; on other hosts Debian packages and local volumes stay. The plan names the volumes on the machine. Giving up a volume needs the name of its claim, and freeing the stateful pods of an unreachable machine needs the name of the machine: --yes is not enough. The machine is still in cluster.yaml, so the next quorate up adds it again.',
   examples: [
     ['quorate reset worker2', ''],
+    ['quorate reset worker2 --yes --confirm shop/cache', 'give up the data of this claim, and of no other'],
     ['quorate reset worker2 --wipe-foreign worker2', 'even if another cluster is on it'],
     ['quorate machine replace cp2', 'reset and re-create a machine in one step'],
   ],

@@ -1,9 +1,11 @@
 // `--out` and `--plan`, for `plan`, `up` and `apply`.
 import { Option } from 'commander';
 import type { ConfirmPlan } from '../../change/engine/agreement.ts';
+import { irreversibleIn } from '../../change/engine/plan.ts';
 import { readSavedPlan } from '../../change/engine/saved/file.ts';
 import { Hold } from '../../change/engine/saved/hold.ts';
 import type { FleetOptions } from '../../change/open/open-fleet.ts';
+import { matchNames, unconfirmedError, withoutNames } from '../../change/plan/irreversible.ts';
 import type { UpRequest } from '../../change/up/up-plan.ts';
 import { shellJoin } from '../../core/text.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -47,6 +49,10 @@ export async function openHold(session: Session, spec: ClusterSpec, path: string
 export function confirmSaved({ ctx, options }: Session): ConfirmPlan {
   return async (plan, evidence) => {
     for (const text of planWarnings(plan)) ctx.emit('warning', { text });
-    evidence.confirm(options.confirmed ?? []);
+    const { confirmed = [] } = options;
+    const { open, unused } = matchNames(confirmed, irreversibleIn(plan));
+    if (open.length > 0) throw unconfirmedError({ open, unused });
+    // Nobody has reviewed what the other names would allow.
+    evidence.confirm(withoutNames(confirmed, unused));
   };
 }

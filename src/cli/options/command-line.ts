@@ -1,6 +1,7 @@
 // Hints that repeat the user's command line.
 import { amended, type QuorateError } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
+import { confirmedNames } from './global-options.ts';
 
 /** `argv`: without the program. */
 export function commandLine(argv: readonly string[], env: NodeJS.ProcessEnv): string {
@@ -13,12 +14,24 @@ export function withConfirmHint(
   argv: readonly string[] | undefined,
   env: NodeJS.ProcessEnv,
 ): QuorateError {
-  const { confirm } = error.data ?? {};
+  const { confirm, unused } = error.data ?? {};
   if (error.code !== 'CONFIRMATION_NEEDED' || !Array.isArray(confirm)) return error;
   if (argv === undefined) return amended(error, { hint: 'apply that change first: quorate up' });
   const yes = argv.includes('--yes') || argv.includes('-y') ? [] : ['--yes'];
-  const line = commandLine([...argv, ...yes, '--confirm', confirm.join(',')], env);
+  const kept = Array.isArray(unused) ? withoutConfirmed(argv, unused) : argv;
+  const line = commandLine([...kept, ...yes, '--confirm', confirm.join(',')], env);
   return amended(error, { hint: `${error.hint}, then run: ${line}` });
+}
+
+/** A name that confirms nothing must not stay in a script, where it could confirm something else one day. */
+function withoutConfirmed(argv: readonly string[], unused: readonly string[]): readonly string[] {
+  const words = argv.flatMap((word) => /^(--confirm)=(.*)$/.exec(word)?.slice(1) ?? word);
+  return words.flatMap((word, at) => {
+    if (word === '--confirm') return [];
+    if (words[at - 1] !== '--confirm') return word;
+    const names = confirmedNames(word).filter((name) => !unused.includes(name));
+    return names.length === 0 ? [] : ['--confirm', names.join(',')];
+  });
 }
 
 const OF_THIS_CALL = /^(-y|--yes|--debug|--no-color|-[fo].+|--(file|cluster|output|timeout|confirm)=.*)$/;

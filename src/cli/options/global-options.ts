@@ -64,12 +64,17 @@ export const CONFIRM_FLAG = '--confirm';
 
 /** For what cannot be taken back. It may be repeated. */
 export function confirmOption(
-  description = 'machines that you have seen switched off, or whose volumes may be deleted: w1,w2',
+  description = 'machines that you have seen switched off, and claims whose data you give up: w1,shop/cache',
 ): Option {
   return new Option(`${CONFIRM_FLAG} <names>`, description).argParser((text, earlier: readonly string[] = []) => [
     ...earlier,
-    ...text.split(',').map((name) => name.trim()),
+    ...confirmedNames(text),
   ]);
+}
+
+/** The names in one value of --confirm. */
+export function confirmedNames(text: string): readonly string[] {
+  return text.split(',').flatMap((name) => name.trim() || []);
 }
 
 export function addGlobalOptions(command: Command, sets: readonly OptionSet[]): Command {

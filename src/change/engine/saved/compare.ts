@@ -1,4 +1,5 @@
 // Where a plan goes beyond a saved one. Fewer steps are no difference, so that an interrupted run can continue. Pure.
+import { isAccepted } from './effects.ts';
 import type { SavedPlan, SavedStep } from './file.ts';
 
 export interface Moment {
@@ -65,6 +66,6 @@ function differencesOf(
   return [
     ...(isRetitled ? [`"${same[0]?.title}" has become "${title}"`] : []),
     ...ofTargets,
-    ...effects.filter((effect) => !accepted.includes(effect)).map((effect) => `${title}: now ${effect}`),
+    ...effects.filter((effect) => !isAccepted(effect, accepted)).map((effect) => `${title}: now ${effect}`),
   ];
 }

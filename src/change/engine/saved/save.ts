@@ -7,6 +7,7 @@ import type { OpenCluster } from '../../open/open-cluster.ts';
 import type { Target } from '../../plan/step.ts';
 import type { PlannedPhase } from '../plan.ts';
 import { clusterKeys, type Digest, digestWith, keyIdOf } from './digests.ts';
+import { effectsOf } from './effects.ts';
 import type { SavedPlan, SavedStep } from './file.ts';
 import { inputsOf } from './inputs.ts';
 
@@ -67,13 +68,4 @@ export function savedSteps(ctx: Context, planned: readonly PlannedPhase[], diges
       })),
   );
   return Promise.all(steps);
-}
-
-/** Without sizes and the names of pods, which change by themselves. */
-function effectsOf({ disruption, volumes = [], declared = [] }: PlannedPhase['steps'][number]): string[] {
-  return [
-    ...(disruption === undefined ? [] : ['interrupts the control plane']),
-    ...volumes.map(({ claim, volume, data }) => `the data of claim ${claim} (${volume}) is ${data}`),
-    ...declared.map(({ effect, name }) => `${effect.replace('-', ' ')} of ${name}`),
-  ];
 }

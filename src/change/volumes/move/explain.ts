@@ -1,12 +1,10 @@
-// What plans and the gate for lost data say about moves.
+// What plans say about moves.
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import type { Context } from '../../../core/context.ts';
-import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { volumeDetail } from '../../plan/affected-volumes.ts';
-import type { Declared } from '../../plan/irreversible.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { type MovePlan, type MoveRequest, planMoves } from './plan.ts';
-import { claimsText, type Move, movedVolumes, readMoves } from './record.ts';
+import { type Move, movedVolumes } from './record.ts';
 import { missingPrograms } from './transfer.ts';
 
 type Tools = Pick<Toolbox, 'fleet' | 'kube'>;
@@ -40,16 +38,4 @@ export async function explainMoves(
     ...(moves.length === 0 ? [] : ['the pods of these volumes stay down longer, while their last changes are copied']),
     ...machines.flatMap((name, at) => (missing[at]?.length ? `installs ${missing[at].join(' and ')} on ${name}` : [])),
   ];
-}
-
-/** For a node that leaves: no pod can use these volumes again. */
-export function dataStranded(stuck: MovePlan['stuck']): readonly Declared[] {
-  return stuck.map(({ source, text }) => ({ effect: 'strands-data', name: source, text }));
-}
-
-/** For a source that is down. It may have lost its power only during the move. */
-export async function movesCutShort(ctx: Context, tools: Tools, source: string): Promise<readonly Declared[]> {
-  const moves = (await readMoves(await tools.kube(ctx), [source])).filter(({ replacements }) => !replacements);
-  const texts = moves.map(({ volumes }) => `${claimsText(volumes)} cannot finish its move while ${source} is down`);
-  return dataStranded(escapeControlCharacters(texts).map((text) => ({ source, text })));
 }

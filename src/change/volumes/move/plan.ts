@@ -18,7 +18,7 @@ import { isNode } from '../../../spec/types.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { measure, type Usage } from './host.ts';
 import { replacementOf, tryRebind } from './rebind.ts';
-import { claimsText, keyOf, type Move, type MovingVolume, readMoves } from './record.ts';
+import { keyOf, type Move, type MovingVolume, readMoves } from './record.ts';
 import { type PathFinder, readEviction, readPathFinder, whyNoRoom } from './target-disk.ts';
 import { groupVolumes, type VolumeGroup, whyTied } from './users.ts';
 
@@ -36,8 +36,13 @@ export interface MoveRequest {
 export interface MovePlan {
   /** Those that an earlier run has begun come first. */
   readonly moves: readonly Move[];
-  /** `text`: `claim shop/ledger cannot leave w1: …` */
-  readonly stuck: readonly { readonly source: string; readonly text: string }[];
+  readonly stuck: readonly StuckVolume[];
+}
+
+export interface StuckVolume extends Pick<ClaimedVolume, 'name' | 'claim'> {
+  readonly source: string;
+  /** `claim shop/ledger cannot leave w1: …` */
+  readonly text: string;
 }
 
 interface Planner extends MoveRequest {
@@ -94,19 +99,26 @@ export async function planMoves(
       if (why !== undefined) stuck.set(group, why);
     }
   }
-  const describe = ([group, why]: readonly [SourcedGroup, string]): MovePlan['stuck'][number] => {
+  const describe = ([group, why]: readonly [SourcedGroup, string]): readonly StuckVolume[] => {
     const { source, volumes } = group;
     const undo = hasBegun(group) ? `; to give up its unfinished move: quorate node uncordon ${source}` : '';
-    return { source, text: escapeControlCharacters(`${claimsText(volumes)} cannot leave ${source}: ${why}${undo}`) };
+    return volumes.map(({ name, claim }) => {
+      const text = escapeControlCharacters(`claim ${claim} cannot leave ${source}: ${why}${undo}`);
+      return { name, claim, source, text };
+    });
   };
-  return { moves, stuck: [...stuck].map(describe) };
+  return { moves, stuck: [...stuck].flatMap(describe) };
 }
 
 export const namesIn = (moves: readonly Move[]): readonly string[] =>
   moves.flatMap(({ volumes }) => volumes.map(({ name }) => name));
 
 /** Those of local-path-provisioner whose claim outlives its pod. */
-async function movableOn(kube: KubeClient, all: readonly ClaimedVolume[], source: string): Promise<ClaimedVolume[]> {
+export async function movableOn(
+  kube: KubeClient,
+  all: readonly ClaimedVolume[],
+  source: string,
+): Promise<ClaimedVolume[]> {
   const ours = all.filter(
     ({ provisioner, phase, path }) => provisioner === localPath.provisioner && phase !== 'Released' && path,
   );

@@ -16,11 +16,12 @@ import { confirmOption } from '../../options/global-options.ts';
 export const command: CommandDefinition = {
   kind: 'MachineReplace',
   description:
-    'Removes what is left of a machine from the cluster and creates a new machine with the same name. Its etcd member is removed only if etcd keeps its quorum. It works for every machine, reachable or not. An unreachable machine with stateful pods must be off: a trusted fence device switches it off, or you confirm its name. You also confirm a local machine with volumes, which are deleted with its disk.',
+    'Removes what is left of a machine from the cluster and creates a new machine with the same name. Its etcd member is removed only if etcd keeps its quorum. It works for every machine, reachable or not. An unreachable machine with stateful pods must be off: a trusted fence device switches it off, or you confirm its name. The volumes of a local machine are deleted with its disk, so you confirm each claim.',
   examples: [
     ['quorate machine replace cp2', 'its disk is lost, or the whole machine'],
     ['quorate machine replace cp2 --yes', 'skip the confirmation'],
     ['quorate machine replace worker1 --yes --confirm worker1', 'it ran a database, and you have seen that it is off'],
+    ['quorate machine replace worker1 --yes --confirm shop/cache', 'a local machine: give up the data of this claim'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<machine>', 'its name')],

@@ -3,15 +3,23 @@ import { agreeTo } from '../../../../src/change/engine/agreement.ts';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
 import type { PlanReport } from '../../../../src/change/engine/plan.ts';
 import { type Declared, Evidence } from '../../../../src/change/plan/irreversible.ts';
-import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
+import { EMPTY_OBSERVATION, type Observation } from '../../../../src/cluster/observed.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
+import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { kubeadmWorker } from '../../../support/hosts/layouts.ts';
 
 const ctx = recordingContext();
 const PODS: Declared = { effect: 'frees-pods', name: 'w1', text: 'db-0 can run twice' };
-const DATA: Declared = { effect: 'deletes-data', name: 'w2', text: 'w2 loses data' };
+const lossOf = (claim: string, volume = `pvc-${claim}`, machine = 'w1'): Declared => ({
+  effect: 'deletes-data',
+  name: `shop/${claim}`,
+  text: `shop/${claim} is lost`,
+  volume: { name: volume, claim: `shop/${claim}`, machine },
+});
+const DATA = lossOf('cache');
 const REFUSED = { code: 'CONFIRMATION_NEEDED' };
 const planWith = (...irreversible: readonly Declared[]) =>
   ({ phases: [{ steps: [{ irreversible }] }] }) as unknown as PlanReport;
@@ -27,14 +35,17 @@ function withFenceDevice(fails = false) {
 
 describe('a plan that cannot be taken back', () => {
   it('is refused after a plain yes, and the error has every name', async () => {
-    const agreeing = agreeTo(planWith(PODS, DATA), { confirm: async () => {}, evidence: new Evidence() });
-    await expect(agreeing).rejects.toMatchObject({ ...REFUSED, data: { confirm: ['w1', 'w2'] } });
+    const agreeing = agreeTo(planWith(PODS, DATA), EMPTY_OBSERVATION, {
+      confirm: async () => {},
+      evidence: new Evidence(),
+    });
+    await expect(agreeing).rejects.toMatchObject({ ...REFUSED, data: { confirm: ['w1', 'shop/cache'] } });
   });
 
   it('needs each name', async () => {
     const confirm = async (_plan: PlanReport, evidence: Evidence) => evidence.confirm(['w1']);
-    const agreeing = agreeTo(planWith(PODS, DATA), { confirm, evidence: new Evidence() });
-    await expect(agreeing).rejects.toMatchObject({ data: { confirm: ['w2'] } });
+    const agreeing = agreeTo(planWith(PODS, DATA), EMPTY_OBSERVATION, { confirm, evidence: new Evidence() });
+    await expect(agreeing).rejects.toMatchObject({ data: { confirm: ['shop/cache'] } });
   });
 
   it('asks again in a pass that an earlier confirmation covers, but only for this', async () => {
@@ -44,8 +55,56 @@ describe('a plan that cannot be taken back', () => {
       evidence.confirm(['w1']);
     };
     const agreement = { confirm, evidence: new Evidence(), isConfirmed: true };
-    for (const plan of [planWith(), planWith(PODS), planWith(PODS)]) await agreeTo(plan, agreement);
+    for (const plan of [planWith(), planWith(PODS), planWith(PODS)]) await agreeTo(plan, EMPTY_OBSERVATION, agreement);
     expect(asked).toHaveLength(1);
+  });
+});
+
+describe('a confirmation', () => {
+  async function agreed(plan: PlanReport, names: readonly string[], observed: Observation = EMPTY_OBSERVATION) {
+    const evidence = new Evidence();
+    await agreeTo(plan, observed, { confirm: async () => evidence.confirm(names), evidence });
+    return evidence;
+  }
+
+  it.each<[string, Declared, Declared]>([
+    ['another claim of the machine', DATA, lossOf('ledger')],
+    ['a claim that was created again under its name', DATA, lossOf('cache', 'pvc-new')],
+    ["the volume's copy on another machine", DATA, lossOf('cache', 'pvc-cache', 'w2')],
+    ["the pods of the claim's machine", DATA, PODS],
+    ['the data of a machine that is off', PODS, DATA],
+    ['the database instance that has the name of the claim', DATA, { ...DATA, volume: undefined }],
+  ])('does not cover %s', async (_what, shown, further) => {
+    const evidence = await agreed(planWith(shown), [shown.name]);
+    const refusal = { ...REFUSED, data: { confirm: [further.name] } };
+    await expect(evidence.obtain(ctx, [shown, further])).rejects.toMatchObject(refusal);
+    // A plan that has grown is asked for again, with the same --confirm.
+    evidence.confirm([shown.name]);
+    expect(() => evidence.agree([shown, further])).toThrow(further.text);
+    await agreed(planWith(shown, further), [shown.name, further.name]);
+  });
+
+  it('covers its volume when the drain strands it, and when its claim has ended with its pod', async () => {
+    const evidence = await agreed(planWith({ ...DATA, effect: 'strands-data' }, DATA), ['shop/cache']);
+    await expect(evidence.obtain(ctx, [{ ...DATA, name: 'shop/cache@pvc-cache' }])).resolves.toBeUndefined();
+  });
+
+  it('does not say that a machine is off which ran when the plan was made', async () => {
+    const facts = { layout: kubeadmWorker({ name: 'w1' }) } as MachineFacts;
+    const machines = { w1: { name: 'w1', state: 'running', facts } } as const;
+    const evidence = await agreed(planWith(), ['w1'], { ...EMPTY_OBSERVATION, machines });
+    await expect(evidence.obtain(ctx, [PODS])).rejects.toMatchObject({ data: { confirm: ['w1'], unused: ['w1'] } });
+  });
+
+  it('does not give up a claim that the plan moves', async () => {
+    const volumes = [{ claim: 'shop/cache', volume: 'pvc-cache', data: 'moved' }];
+    const evidence = await agreed({ phases: [{ steps: [{ volumes }] }] } as unknown as PlanReport, ['shop/cache']);
+    await expect(evidence.obtain(ctx, [DATA])).rejects.toMatchObject(REFUSED);
+  });
+
+  it('covers an effect that no plan can show, so that the command of its refusal works', async () => {
+    const evidence = await agreed(planWith(), ['shop/cache']);
+    await expect(evidence.obtain(ctx, [DATA])).resolves.toBeUndefined();
   });
 });
 

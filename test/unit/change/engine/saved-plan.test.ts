@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { inputDifferences, type Moment, stepDifferences } from '../../../../src/change/engine/saved/compare.ts';
 import { digestWith } from '../../../../src/change/engine/saved/digests.ts';
+import { effectsOf } from '../../../../src/change/engine/saved/effects.ts';
 import {
   readSavedPlan,
   refuseOtherFile,
@@ -11,6 +12,7 @@ import {
   type SavedStep,
   savedPlanText,
 } from '../../../../src/change/engine/saved/file.ts';
+import type { Irreversible } from '../../../../src/change/plan/irreversible.ts';
 
 const step = (more: Partial<SavedStep> = {}): SavedStep => ({
   id: 'w1/roll',
@@ -53,6 +55,38 @@ describe('the steps of a saved plan', () => {
     ['w1: write it: now the data of claim shop/db (pv) is deleted', step(), loss, { ...BUILT, isRunning: true }],
   ])('do not cover: %s', (text, saved, now, moment) => {
     expect(stepDifferences([saved], [now], moment)).toEqual([text]);
+  });
+});
+
+describe('the effects of a saved plan', () => {
+  const ledger = { name: 'pvc-2', claim: 'shop/ledger', machine: 'w1' };
+  const losing = (effect: Irreversible['effect'], volume = { ...ledger, name: 'pvc-1', claim: 'shop/cache' }) =>
+    ({ effect, name: volume.claim, text: '', volume }) as const;
+  const OFF = { effect: 'frees-pods', name: 'w1', text: '' } as const;
+  const differences = (effects: string[], ...declared: Irreversible[]) => {
+    const now = step({ effects: effectsOf({ id: '', lane: '', title: '', why: '', run: async () => {}, declared }) });
+    return stepDifferences([step({ effects })], [now], { isRunning: true, followUps: new Set(), isBuilt: () => false });
+  };
+  /** As 1ec69dd6 saved them, when data was confirmed by machine. */
+  const RELEASED = [
+    'the data of claim shop/ledger (pvc-2) is moved',
+    'strands data of w1',
+    'the data of claim shop/cache (pvc-1) is deleted',
+    'deletes data of w1',
+    'frees pods of w1',
+  ];
+
+  it('cover what the plan has shown', () => {
+    expect(differences(RELEASED, losing('strands-data'), losing('deletes-data'), OFF)).toEqual([]);
+  });
+
+  it.each<[string, Irreversible]>([
+    ['the data of claim shop/ledger (pvc-2) is orphaned', losing('strands-data', ledger)],
+    ['the data of claim shop/ledger (pvc-2) is deleted', losing('deletes-data', ledger)],
+    ['the data of claim shop/ledger (pvc-3) is deleted', losing('deletes-data', { ...ledger, name: 'pvc-3' })],
+    ['switches w1 off', { ...OFF, device: 'BMC' }],
+  ])('do not cover: %s', (text, effect) => {
+    expect(differences(RELEASED, effect)).toEqual([`w1: write it: now ${text}`]);
   });
 });
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isSameHardware } from '../../../../src/change/fencing/second-writer.ts';
 import { type LeavingNode, podsFreed } from '../../../../src/change/lifecycle/free-pods.ts';
-import { dataDeleted } from '../../../../src/change/volumes/removal.ts';
+import { dataDeleted } from '../../../../src/change/volumes/lost-data.ts';
 import { OUT_OF_SERVICE } from '../../../../src/cluster/fencing/fence.ts';
 import type { V1Pod } from '../../../../src/cluster/kube/api-types.ts';
 import type { MachineProvider } from '../../../../src/machines/machine.ts';
@@ -121,8 +121,9 @@ describe('the only copy of a volume', () => {
     const { ctx, tools } = scene();
     mkdirSync(join(disk, LOCAL_VOLUMES_DIR, KEPT_DIR_NAME, '1700000000_pvc-1/pvc-1_shop_old'), { recursive: true });
     const fleet = { ...tools.fleet, provider: { filesOf: () => disk } as unknown as MachineProvider };
-    expect(await dataDeleted(ctx, { ...tools, fleet }, { ...wipe, deletes: ['/'] })).toEqual([
-      { effect: 'deletes-data', name: 'w1', text: expect.stringContaining('shop/local, shop/old') },
+    expect(await dataDeleted(ctx, { ...tools, fleet }, { ...wipe, deletes: ['/'] })).toMatchObject([
+      { effect: 'deletes-data', name: 'shop/local' },
+      { effect: 'deletes-data', name: 'shop/old@pvc-1' },
     ]);
   });
 });

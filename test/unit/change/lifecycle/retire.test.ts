@@ -61,3 +61,17 @@ describe.each([
     expect(await retire(api, isReplaced)).toMatchObject({ code: undefined, isDeleted: true });
   });
 });
+
+it('a wipe that comes before its step deletes no volume that nobody gave up', async () => {
+  const api = withDatabase(0);
+  const onW1 = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['w1'] }] };
+  const spec = {
+    claimRef: { namespace: 'shop', name: 'cache' },
+    hostPath: { path: '/var/lib/kubelet/cache' },
+    nodeAffinity: { required: { nodeSelectorTerms: [onW1] } },
+  };
+  api.objects.add({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'cache' }, spec });
+  api.onChange = (line) => line === 'evict db-0' && loseKubelet(api);
+  expect(await retire(api, false)).toMatchObject({ code: 'CONFIRMATION_NEEDED', isDeleted: false });
+  expect(api.log).not.toContain('w1: wipe');
+});

@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { volumesOnDisk } from '../../../../src/change/volumes/on-disk.ts';
+import { namesToConfirm } from '../../../../src/change/plan/irreversible.ts';
+import { diskDeleted } from '../../../../src/change/volumes/lost-data.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { keepMovedVolumes } from '../../../../src/machines/local/disk.ts';
 import { clusterDir, machineLayout } from '../../../../src/machines/local/layout.ts';
@@ -18,7 +19,6 @@ it('the gate counts every only copy, and the old copy of a moved volume leaves t
   const { upper, dir } = machineLayout('demo', 'w1');
   const files = [
     'pvc-1_shop_stays/file',
-    'pvc-2_shop_planned/file',
     'pvc-3_shop_moved',
     '.quorate-deleted/1700000000_pvc-3/pvc-3_shop_moved/file',
     '.quorate-deleted/1700000000_pvc-3/.moved-to',
@@ -30,7 +30,8 @@ it('the gate counts every only copy, and the old copy of a moved volume leaves t
     writeFileSync(path, 'data');
   }
   const fleet = { provider: { filesOf: () => upper } } as unknown as Fleet;
-  expect(await volumesOnDisk(fleet, 'w1', ['pvc-2'])).toEqual(['shop/stays', 'shop/deleted', 'shop/sealed']);
+  const names = namesToConfirm(await diskDeleted(fleet, 'w1'));
+  expect(names).toEqual(['shop/stays', 'shop/deleted@pvc-4', 'shop/sealed@pvc-5']);
   await keepMovedVolumes(recordingContext(), 'demo', 'w1');
   rmSync(dir, { recursive: true });
   const kept = join(clusterDir('demo'), 'moved-volume-w1-1700000000_pvc-3/pvc-3_shop_moved/file');
