@@ -157,7 +157,7 @@ async function ownPlan(
     replaceOldAddresses,
     // The API is fenced, so there is nothing to ask.
     { ...prepareMachines, needs: undefined },
-    ...unlessContinued(meta, [restoreMembers(source), compareData(source), rewind.beforeApi]),
+    ...unlessContinued(meta, [restoreMembers(source), compareData(source), ...rewind.beforeApi]),
     recordStage('api-started', (results) => newRevision(source, results)),
     startApiServers(source),
     checkRestoredVolumes(meta.takenAt),

@@ -197,6 +197,11 @@ export const ERRORS = {
     meaning: 'the data of a claim has not survived, and backups have no data of volumes',
     hint: 'put the data back from a backup of your volumes, or accept empty ones with --empty-volumes',
   },
+  VOLUME_DISPUTED: {
+    family: 'precondition',
+    meaning: 'a local volume has several copies, and nothing says which is the newest',
+    hint: 'compare the copies, move the older ones away, and run the same command again',
+  },
   VERSION_SKEW: {
     family: 'precondition',
     meaning:

@@ -5,7 +5,8 @@ import { basename, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import type { ObjectsReport } from '../../src/backup/objects/restore.ts';
 import { openFleet } from '../../src/change/open/open-fleet.ts';
-import { listKept, purgeKept } from '../../src/change/volumes/kept.ts';
+import { listCopies } from '../../src/change/volumes/copies.ts';
+import { keptOf, purgeKept } from '../../src/change/volumes/kept.ts';
 import { withHelm } from '../../src/charts/helm.ts';
 import { connectKube } from '../../src/cluster/kube/connect.ts';
 import { silentContext } from '../../src/core/context.ts';
@@ -133,7 +134,7 @@ it('brings back a named database without the data of its standby, but only on re
   await insert();
   await kubectl('delete cluster db --cascade=foreground');
   const host = admin.fleet.machine('cp1');
-  const standby = async () => (await listKept(ctx, host)).find((one) => one.claim === 'shop/db-1');
+  const standby = async () => keptOf(await listCopies(ctx, host)).find((one) => one.claim === 'shop/db-1');
   await purgeKept(ctx, host, await until('its data is kept', standby, SLOWLY));
   const line = `backup restore ${backup} -n shop cluster/db --yes`;
   await run(line, 3);

@@ -1,5 +1,5 @@
 // Local volumes move between two hosts over SSH, while PostgreSQL takes writes. The last test removes a worker.
-import { existsSync, mkdtempSync, statSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,93 +11,44 @@ import { podsOf } from '../life/applications/objects.ts';
 import { DatabaseClient, postgresContainer } from '../life/applications/postgres.ts';
 import { print } from '../life/step.ts';
 import { FINGERPRINT, ODD_ATTRIBUTES, ODD_FILES } from '../support/applications/odd-files.ts';
-import { mustRun, quorate } from '../support/cli.ts';
-import { clusterFile, type Machine } from '../support/clusters.ts';
-import { startUntil } from '../support/faults/interrupt.ts';
-import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
+import { quorate } from '../support/cli.ts';
+import {
+  apply,
+  attempt,
+  CLAIM,
+  CLUSTER,
+  configure,
+  drain,
+  expectNoLeftovers,
+  expectOn,
+  FILE,
+  field,
+  holders,
+  hosts,
+  kubectl,
+  meanwhile,
+  mounting,
+  must,
+  pathOf,
+  rack,
+  seenFromHere,
+  sh,
+  switchOn,
+  volumeOf,
+  WORKERS,
+  workers,
+} from '../support/hosts/volume-hosts.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 
-const CLUSTER = 'e2e-volumes';
-const FILE = clusterFile(CLUSTER);
-const WORKERS = ['w1', 'w2'];
 const PORT = 30_432;
-const CLAIM = 'data-db-0';
 /** Of pgbench: 15 MB each. */
 const SCALE = 140;
 const SMALL_FILES = 200_000;
-const hosts = useSshHosts('volume-hosts', '10.93.45', { workers: 2, installedFor: CLUSTER });
-const { rack } = hosts;
 const SERVER = ['-h', rack.machine('cp1').address, '-p', String(PORT), '-U', 'postgres'];
 const STORAGE = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '5Gi' } } };
 let client: DatabaseClient;
 let claimUid: string;
-
-const attempt = (...args: readonly string[]) => quorate(['-f', FILE, ...args]);
-const must = (...args: readonly string[]) => mustRun(['-f', FILE, ...args]);
-const drain = (node: string) => ['node', 'drain', node, '--move-volumes', '--yes'];
-const sh = async (host: string, script: string) =>
-  (await hosts.exec(host, ['sh', '-ec', script], { timeoutMs: DEADLINE_MS })).stdout.trim();
-
-async function kubectl(args: readonly string[], stdin?: string): Promise<string> {
-  const argv = ['kubectl', '--kubeconfig', '/etc/kubernetes/admin.conf', ...args];
-  return (await hosts.exec('cp1', argv, { stdin, timeoutMs: DEADLINE_MS })).stdout;
-}
-
-const apply = (...items: readonly object[]) =>
-  kubectl(['apply', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-const field = (object: string, path: string) => kubectl(['get', object, '-o', `jsonpath={${path}}`]);
-const volumeOf = (claim: string) => field(`pvc/${claim}`, '.spec.volumeName');
-const pathOf = async (claim: string) => `${LOCAL_VOLUMES_DIR}/${await volumeOf(claim)}_default_${claim}`;
-const seenFromHere = async (host: string, path: string) => `/proc/${(await rack.bootOf(host))?.pid}/root${path}`;
-
-function configure(without?: string): void {
-  const ssh = { user: 'root', keyPath: hosts.keyPath };
-  clusterFile(CLUSTER, { machines: ({ name }: Machine) => (name === without ? undefined : { ssh }) });
-}
-
-/** The database's node, and the other worker. Both are schedulable. */
-async function workers(): Promise<readonly [string, string]> {
-  await must('node', 'uncordon', ...WORKERS);
-  return (await field('pod/db-0', '.spec.nodeName')) === 'w1' ? ['w1', 'w2'] : ['w2', 'w1'];
-}
-
-/** The workers that have a directory at the path of the database's volume. */
-async function holders(): Promise<readonly string[]> {
-  const path = await pathOf(CLAIM);
-  const paths = await Promise.all(WORKERS.map((host) => seenFromHere(host, path)));
-  return WORKERS.filter((_, at) => existsSync(paths[at] ?? '') && statSync(paths[at] ?? '').isDirectory());
-}
-
-async function expectOn(node: string): Promise<void> {
-  expect([await field('pod/db-0', '.spec.nodeName'), await holders()]).toEqual([node, [node]]);
-  expect(await kubectl(['-n', 'kube-system', 'get', 'configmaps', '-o', 'name'])).not.toContain('volume-moves');
-}
-
-/** Drains, and holds the operator still while `act` runs at the first event with this text. */
-async function meanwhile(
-  node: string,
-  text: string,
-  act: (run: { kill(signal: 'SIGKILL'): unknown }) => Promise<unknown>,
-) {
-  const { run, isAtPlace } = await startUntil(['-f', FILE, ...drain(node)], { text });
-  if (!isAtPlace) expect.fail(`never got to "${text}":\n${(await run).all.slice(-3000)}`);
-  run.kill('SIGSTOP');
-  await act(run).finally(() => run.kill('SIGCONT'));
-  const { exitCode, all } = await run;
-  return { exitCode, output: all };
-}
-
-async function switchOn(host: string): Promise<void> {
-  const booted = new Date().toISOString();
-  await rack.switchOn(host);
-  const heartbeat = () => field(`node/${host}`, '.status.conditions[?(@.type=="Ready")].lastHeartbeatTime');
-  await until(`${host} has reported`, async () => (await heartbeat()) > booted, { everyMs: 1_000 });
-  await until(
-    `${host} has no taint`,
-    async () => !/not-ready|unreachable/.test(await field(`node/${host}`, '.spec.taints')),
-  );
-}
 
 beforeAll(async () => {
   configure();
@@ -217,6 +168,64 @@ it('finishes after a kill in each phase, also from another workstation', async (
   await expectOn(target);
 });
 
+it('runs the database again after a move is killed during its last copy, and an older backup is restored', async () => {
+  const [source] = await workers();
+  await must('backup', 'save');
+  await meanwhile(source, '"last"', async (run) => run.kill('SIGKILL'));
+  expect(await holders()).toEqual([]);
+  expect((await must('volume', 'list')).stdout).toContain(`${source} has the data that its move has set aside`);
+  const { stdout, stderr } = await must('restore', 'latest', '--yes', '--confirm', CLUSTER);
+  expect(stdout + stderr).not.toMatch(/is lost|is missing/);
+  await client.untilWritten();
+  await expectOn(source);
+  await expectNoLeftovers();
+});
+
+it('moves the database back and away again after a move is killed, and kubectl uncordons its source', async () => {
+  const [source, target] = await workers();
+  await meanwhile(source, 'switched claim', async (run) => run.kill('SIGKILL'));
+  await client.untilWritten();
+  await kubectl(['uncordon', source]);
+  await must(...drain(target));
+  await expectOn(source);
+  await workers();
+  await must(...drain(source));
+  await expectOn(target);
+  await expectNoLeftovers();
+});
+
+it('brings a deleted claim back on the node that it has moved to since the backup', async () => {
+  const [source, target] = await workers();
+  // On the other worker, so that the database stays where it is.
+  await kubectl(['cordon', source]);
+  await apply(
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'books' }, spec: STORAGE },
+    mounting('books', ['books']),
+  );
+  await kubectl(['wait', 'deployment/books', '--for=condition=Available', '--timeout=10m']);
+  await workers();
+  await must('backup', 'save');
+  await must(...drain(target));
+  await workers();
+  const [volume, path] = [`pv/${await volumeOf('books')}`, await pathOf('books')];
+  const remove = async () => {
+    await kubectl(['delete', 'deployment/books', 'pvc/books']);
+    await kubectl(['wait', volume, '--for=delete', '--timeout=10m']);
+  };
+  await sh(source, `echo newest > ${path}/rows`);
+  await remove();
+  const restore = ['backup', 'restore', 'latest', '-n', 'default', 'deployment/books', '--yes'];
+  await rack.cutPower(source);
+  const refused = await attempt(...restore);
+  expect(refused.stderr).toContain(`may be on ${source}, which did not respond`);
+  await switchOn(source);
+  await must(...restore);
+  expect(await sh(source, `cat ${path}/rows`)).toBe('newest');
+  expect(await kubectl(['get', 'pods', '-l', 'app=books', '-o', 'jsonpath={.items[*].spec.nodeName}'])).toBe(source);
+  await remove();
+  await client.untilWritten();
+});
+
 it('lets the database run on the source again when the target fills up during the last copy', async () => {
   const [source, target] = await workers();
   await sh(target, `mkdir -p ${LOCAL_VOLUMES_DIR} && mount -t tmpfs -o size=300M,mode=700 small ${LOCAL_VOLUMES_DIR}`);
@@ -275,19 +284,6 @@ it('finishes after a power cut of the target during the last copy, and right aft
 
 it('moves 200,000 small files and odd ones, the volumes of pods that share one, and a claim without a pod', async () => {
   const [source, target] = await workers();
-  const mounting = (name: string, claims: readonly string[], more: object = {}) => {
-    const container = {
-      image: 'registry.k8s.io/pause:3.10.2',
-      volumeMounts: claims.map((one) => ({ name: one, mountPath: `/${one}` })),
-    };
-    const volumes = claims.map((one) => ({ name: one, persistentVolumeClaim: { claimName: one } }));
-    return {
-      apiVersion: 'apps/v1',
-      kind: 'Deployment',
-      metadata: { name },
-      spec: podsOf(name, container, { volumes, ...more }),
-    };
-  };
   const claims = ['many', 'odd', 'idle'];
   await kubectl(['cordon', target]);
   const tolerations = [{ key: 'node.kubernetes.io/unschedulable', operator: 'Exists' }];

@@ -4,15 +4,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { listKept } from '../../src/change/volumes/kept.ts';
+import { listCopies } from '../../src/change/volumes/copies.ts';
+import { locateVolumes } from '../../src/change/volumes/locate.ts';
 import { VolumeCopy } from '../../src/change/volumes/move/copy.ts';
 import { measure, onSite, readRoom, type Site } from '../../src/change/volumes/move/host.ts';
+import { putInPlace } from '../../src/change/volumes/put-in-place.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { type ExecOptions, runCommand } from '../../src/core/processes/command.ts';
 import { inProcessGroup } from '../../src/machines/commands.ts';
+import type { Fleet } from '../../src/machines/fleet.ts';
 import type { Machine } from '../../src/machines/machine.ts';
 import { createCa } from '../../src/pki/certificate.ts';
 import { TRANSFER_PORT } from '../../src/spec/network/ports.ts';
+import { SimulatedApi } from '../helpers/simulated-cluster/api.ts';
 import { FINGERPRINT, ODD_ATTRIBUTES, ODD_FILES } from '../support/applications/odd-files.ts';
 
 const ctx = silentContext();
@@ -24,8 +28,12 @@ let to: Site;
 let meddle: (argv: readonly string[], options: ExecOptions) => Promise<ExecOptions | undefined>;
 
 function site(name: string): Site {
+  const withOwnPaths = (script: string) =>
+    script
+      .replace(/^LOCAL_VOLUMES_DIR=.*/m, `LOCAL_VOLUMES_DIR='${join(root, name, 'a %b')}'`)
+      .replace(/^KEPT_INDEX_DIR=.*/m, `KEPT_INDEX_DIR='${join(root, name, 'index')}'`);
   const exec: Machine['exec'] = async (own, argv, options = {}) =>
-    runCommand(own, [...inProcessGroup(), ...argv], (await meddle(argv, options)) ?? options);
+    runCommand(own, [...inProcessGroup(), ...argv.map(withOwnPaths)], (await meddle(argv, options)) ?? options);
   return {
     host: { name, address: '127.0.0.1', exec } as Machine,
     name: 'pvc-1',
@@ -34,6 +42,7 @@ function site(name: string): Site {
 }
 
 const sh = async (cwd: string, script: string) => (await execa('bash', ['-ec', script], { cwd })).stdout;
+const copiesOn = ({ host }: Site) => listCopies(ctx, host);
 const staged = () => join(to.path, '../.quorate-deleted/arriving_pvc-1/copy');
 const hidden = () => join(from.path, '../.quorate-deleted/leaving_pvc-1/pvc-1_shop_db');
 
@@ -66,19 +75,30 @@ afterEach(async () => {
 it('keeps owners, modes, links, holes and attributes, and leaves the source as a kept volume', async () => {
   const copy = await afterFirstRound(`${ODD_FILES}\n${ODD_ATTRIBUTES}`);
   expect((await readRoom(ctx, to)).copied.inodes).toBeGreaterThan((await measure(ctx, from)).inodes);
-  expect(await onSite(ctx, to, 'state')).toBe('absent');
+  expect(await copiesOn(to)).toMatchObject([{ state: 'partial' }]);
   await finish(copy);
   expect(Number(await sh(to.path, 'stat -c %b sparse'))).toBeLessThan(1000);
   expect(readFileSync(from.path, 'utf8')).toContain('moves to another');
   for (const _ of [1, 2]) await onSite(ctx, to, 'place');
   for (const _ of [1, 2]) await onSite(ctx, from, 'keep', 'w2');
-  const store = `LOCAL_VOLUMES_DIR='${join(from.path, '..')}'`;
-  const exec: Machine['exec'] = (own, argv) =>
-    from.host.exec(
-      own,
-      argv.map((one) => one.replace(/^LOCAL_VOLUMES_DIR=.*/m, store)),
-    );
-  expect(await listKept(ctx, { ...from.host, exec })).toMatchObject([{ claim: 'shop/db', movedTo: 'w2' }]);
+  expect(await copiesOn(from)).toMatchObject([{ state: 'kept', claim: 'shop/db', movedTo: 'w2' }]);
+});
+
+it('completes the copy of a volume whose move was killed after it had placed another', async () => {
+  await afterFirstRound('echo old > rows');
+  await sh(from.path, 'echo new > rows');
+  await onSite(ctx, from, 'hide', 'plain');
+  await sh(join(from.path, '..'), 'mkdir -p .quorate-deleted/leaving_pvc-2/pvc-2_shop_wal');
+  await sh(join(to.path, '..'), 'mkdir pvc-2_shop_wal');
+  const spec = { machines: ['w1', 'w2'].map((name) => ({ name, role: 'worker' })) };
+  const fleet = { spec, machine: (name: string) => (name === 'w1' ? from : to).host } as unknown as Fleet;
+  // Both machines see all of this host, so each lists only its own directory.
+  meddle = async (argv, options) => (argv.includes('list-copies') ? { ...options, stdin: '' } : undefined);
+  const about = { name: 'pvc-1', claim: 'shop/db', size: '', pins: ['w1'], isCreatedIfMissing: false, createdMs: 0 };
+  const volumes = [{ ...about, path: from.path }];
+  const [located] = (await locateVolumes(ctx, fleet, new SimulatedApi().client(ctx), volumes)).volumes;
+  await putInPlace(ctx, fleet, located ?? expect.fail());
+  expect(await sh(to.path, 'cat rows')).toBe('new');
 });
 
 it('copies changes that size and mtime hide', async () => {

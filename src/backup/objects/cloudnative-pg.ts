@@ -32,7 +32,7 @@ export function primaryOf(instances: readonly Instance[]): string | undefined {
 }
 
 async function readInstance(ctx: Context, { object, location }: PlannedObject): Promise<Instance> {
-  const directory = `${location?.keptPath ?? location?.volume.path}/pgdata`;
+  const directory = `${location?.directory}/pgdata`;
   const result = await location?.host
     .exec(ctx, ['sh', '-c', renderScript(script), 'postgres-role', directory], { allowFailure: true })
     .catch(unlessUnreachable);

@@ -1,5 +1,6 @@
 // Data of claims that were made after the backup. No object of the backup leads to it, so it can only be named.
-import { listAllKept } from '../../change/volumes/kept.ts';
+import { surveyCopies } from '../../change/volumes/copies.ts';
+import { keptOf } from '../../change/volumes/kept.ts';
 import type { Context } from '../../core/context.ts';
 import type { Restore } from './planned.ts';
 import type { Selected } from './select.ts';
@@ -24,10 +25,11 @@ export async function newerVolumes(
     ...of('persistentvolumeclaims').map(({ object: { metadata } }) => `${metadata.namespace}/${metadata.name}`),
   ]);
   if (wanted.size === 0 || fleet.spec.storage?.keepDeleted === undefined) return [];
-  const { volumes, problems } = await listAllKept(ctx, fleet);
+  const { copies, problems } = await surveyCopies(ctx, fleet);
   for (const { machine, problem } of problems)
     ctx.emit('warning', { text: `${machine} may have kept volumes that are newer than the backup: ${problem}` });
-  return volumes
+  return keptOf(copies)
+    .filter(({ movedTo }) => movedTo === undefined)
     .filter(({ volume, deletedAt }) => !known.has(volume) && Date.parse(deletedAt) >= Date.parse(takenAt))
     .filter(({ claim }) => wanted.has(claim) || wanted.has(claim.replace(/\/.*/, '')))
     .map(({ claim, machine, keptPath }) => ({ claim, machine, keptPath }));

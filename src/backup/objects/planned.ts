@@ -1,8 +1,8 @@
 // What a restore does with one object, and what became of it.
 import type { Irreversible } from '../../change/plan/irreversible.ts';
+import type { Located } from '../../change/volumes/locate.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { objectPath } from '../../cluster/kube/resources.ts';
-import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { type StoredObject, titleOf } from './catalogue.ts';
@@ -22,9 +22,9 @@ export interface Restore {
 /** Where the data of a local volume is. */
 export interface VolumeLocation {
   readonly host: Machine;
-  readonly volume: ClaimedVolume;
-  /** Set if the volume was deleted, and its directory has to be moved back. */
-  readonly keptPath?: string;
+  readonly directory: string;
+  /** Set if the claim gets this data back. */
+  readonly located?: Located;
 }
 
 export interface PlannedObject extends Selected {

@@ -40,7 +40,7 @@ export const failedWebhook = (error: unknown): string | undefined =>
 
 /** Rethrows what is not about this object. */
 export function refusalOf({ object }: Selected, error: unknown): string {
-  if (!hasCode(error, 'KUBE_FAILED', 'WAIT_TIMED_OUT', 'VOLUME_DATA_GONE')) throw error;
+  if (!hasCode(error, 'KUBE_FAILED', 'WAIT_TIMED_OUT', 'VOLUME_DATA_GONE', 'VOLUME_NOT_MOVED')) throw error;
   const reason = firstLine(String((error as QuorateError).data.reason ?? messageOf(error)));
   const status = httpStatus(error);
   // The refusal of a Secret may quote its value.

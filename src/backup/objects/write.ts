@@ -79,7 +79,7 @@ async function attempt(
 ): Promise<Attempted> {
   const write = one.action === 'create' ? create : one.action === 'rebind' ? rebind : overwrite;
   try {
-    if (one.served.id === 'persistentvolumes') await moveDataBack(ctx, one);
+    if (one.served.id === 'persistentvolumes') await moveDataBack(ctx, restore, one);
     const due = await awaitOlderPods(ctx, restore, one, revisions);
     const result = await retryConflicts(ctx, () => write(restore, due));
     ctx.emit('note', { text: `${result.action} ${titleOf(one.object)}` });

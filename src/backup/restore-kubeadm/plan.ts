@@ -66,7 +66,7 @@ export async function planKubeadmRestore(
       filesPhase(source),
       membersPhase(source),
       compareData(source, dataDirs),
-      rewind.beforeApi,
+      ...rewind.beforeApi,
     ]),
     recordStage('api-started', (results) => newRevision(source, results)),
     startPhase(source),

@@ -2,6 +2,7 @@
 
 import type { Phase } from '../../change/plan/step.ts';
 import { confirmAttachments, detachMovedPhase, stopNewerPodsPhase } from '../../change/recovery/rewind/phases.ts';
+import { blockDeletedVolumes } from '../../change/volumes/block-deleted.ts';
 import { connectBriefly } from '../../cluster/kube/connect.ts';
 import { caHashesOf, hashesIn, hasJoined } from '../../node/facts/joined.ts';
 import { certificatePath } from '../../pki/names.ts';
@@ -15,7 +16,7 @@ const LONGHORN_PAGE =
 const LONGHORN_WARNING = `Longhorn's records return to the time of the backup, and its disks do not: it forgets newer volumes and replicas, and may take a stale replica for healthy. Read this first: ${LONGHORN_PAGE}`;
 
 interface RewindPhases {
-  readonly beforeApi: Phase;
+  readonly beforeApi: readonly Phase[];
   /** The other two are empty for a backup without attached volumes. */
   readonly afterNodes: readonly Phase[];
   readonly atEnd: readonly Phase[];
@@ -28,15 +29,18 @@ export function rewindPhases(backup: OpenBackup, members: readonly string[]): Re
   // The counts cover only the default prefix.
   const mayAttach = Boolean(objects.volumeattachments) || !objects.minions;
   return {
-    beforeApi: stopNewerPodsPhase({
-      source: BACKUP_SOURCE,
-      members,
-      read: async () => (await storedIn(backup)).api,
-      present: connectBriefly,
-      // A kubeadm cluster may have its CA at another path.
-      isMember: (facts) => hasJoined(facts) && (cas.length === 0 || caHashesOf(facts).some((ca) => cas.includes(ca))),
-      warnings: objects['longhorn.io/volumes'] ? [LONGHORN_WARNING] : [],
-    }),
+    beforeApi: [
+      stopNewerPodsPhase({
+        source: BACKUP_SOURCE,
+        members,
+        read: async () => (await storedIn(backup)).api,
+        present: connectBriefly,
+        // A kubeadm cluster may have its CA at another path.
+        isMember: (facts) => hasJoined(facts) && (cas.length === 0 || caHashesOf(facts).some((ca) => cas.includes(ca))),
+        warnings: objects['longhorn.io/volumes'] ? [LONGHORN_WARNING] : [],
+      }),
+      blockDeletedVolumes(async () => (await storedIn(backup)).api.volumes),
+    ],
     afterNodes: mayAttach ? [detachMovedPhase()] : [],
     atEnd: mayAttach ? [confirmAttachments] : [],
   };

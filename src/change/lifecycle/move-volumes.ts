@@ -10,12 +10,13 @@ import type { Toolbox } from '../plan/toolbox.ts';
 import {
   awaitScheduled,
   discardCopy,
+  endArrivals,
   keepSource,
   pausedText,
-  refuseLiveSource,
   reopenSource,
   switchVolumes,
 } from '../volumes/move/finish.ts';
+import { clearTheWay } from '../volumes/move/outdated.ts';
 import {
   type MovePlan,
   type MoveRequest,
@@ -48,6 +49,7 @@ export async function moveVolumes(
   const source = evacuation.machine.name;
   const moved: AffectedVolume[] = [];
   tools.run.moving.add(source);
+  await endArrivals(ctx, tools, source);
   // New claims may come to the node until it is cordoned.
   for (;;) {
     const plan = await planMoves(ctx, tools, evacuation);
@@ -75,7 +77,6 @@ async function dropOutdated(ctx: Context, tools: Toolbox, source: string, moves:
 
 async function moveOne(ctx: Context, tools: Toolbox, evacuation: Evacuation, planned: Move): Promise<void> {
   const { source, target, volumes } = planned;
-  if (planned.replacements !== undefined) await refuseLiveSource(ctx, tools, planned);
   const copied = planned.replacements === undefined ? await copy(ctx, tools, evacuation, planned) : undefined;
   const move = copied?.move ?? planned;
   try {
@@ -103,6 +104,7 @@ async function copy(
   { machine, mode, force, deadlineMs }: Evacuation,
   move: Move,
 ): Promise<{ readonly move: Move; readonly stoppedMs: number }> {
+  await clearTheWay(ctx, tools, move);
   const transfer = new Transfer(tools, move);
   await transfer.installPrograms(ctx);
   await writeMove(await tools.kube(ctx), move);

@@ -12,9 +12,11 @@ import { isNode, type MachineSpec } from '../../spec/types.ts';
 import { type AffectedVolume, affected, volumeDetail } from '../plan/affected-volumes.ts';
 import { type Phase, SERIAL_LANE } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
-import { restoreKept } from './kept.ts';
+import { unreachableMachines } from './copies.ts';
 import { missingVolumes } from './missing.ts';
-import { followMovedVolumes } from './move/follow.ts';
+import { forgetMove } from './move/outdated.ts';
+import { readMoves } from './move/record.ts';
+import { recoverVolumes, reportRecovery } from './recover.ts';
 import { findAllVolumes, findDirectories } from './removal.ts';
 
 /** Before a kubelet starts on a machine that may have a new disk. */
@@ -51,7 +53,6 @@ async function findLost(
   { machines }: Observation,
   nodes: readonly MachineSpec[],
   mode: 'check' | 'block',
-  restoresKept = false,
 ): Promise<readonly AffectedVolume[]> {
   const kube = await tools.kube(ctx);
   const [volumes, known] = await Promise.all([readVolumes(kube), readNodes(kube)]);
@@ -59,13 +60,7 @@ async function findLost(
     const own = volumes.filter((volume) => isOnNode(volume, name, findByName(known, name)));
     const isNew = machines[name]?.state === 'absent';
     const missing = isNew ? own : await missingVolumes(ctx, tools.fleet.machine(name), own, mode);
-    const gone: AffectedVolume[] = [];
-    for (const volume of missing) {
-      if (restoresKept && (await restoreKept(ctx, tools.fleet.machine(name), volume)) !== 'gone')
-        ctx.emit('note', { text: `claim ${volume.claim} has its data back, as it was when the claim was deleted` });
-      else gone.push(affected(volume, name, 'lost'));
-    }
-    return gone;
+    return missing.map((volume) => affected(volume, name, 'lost'));
   });
   return lost.flat();
 }
@@ -75,7 +70,7 @@ export function checkRestoredVolumes(takenAt: string): Phase {
   return {
     id: 'restored-volumes',
     title: 'Check the volumes',
-    plan: (spec, observed) => [
+    plan: (_spec, observed) => [
       {
         id: 'volumes',
         lane: SERIAL_LANE,
@@ -88,9 +83,7 @@ export function checkRestoredVolumes(takenAt: string): Phase {
           return [...details, ...(warning === undefined ? [] : [warning])];
         },
         run: async (ctx, tools) => {
-          const running = spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts);
-          await followMovedVolumes(ctx, tools);
-          const lost = await findLost(ctx, tools, observed, running, 'block', spec.storage !== undefined);
+          const lost = await recoverRestored(ctx, tools, observed);
           const known = new Set((await readVolumes(await tools.kube(ctx))).map(({ name }) => name));
           const orphans = (await findDirectories(ctx, tools.fleet)).volumes.filter(({ name }) => !known.has(name));
           return { volumes: [...lost, ...orphans.map((volume) => affected(volume, volume.machine, 'orphaned'))] };
@@ -98,4 +91,21 @@ export function checkRestoredVolumes(takenAt: string): Phase {
       },
     ],
   };
+}
+
+/** Returns the volumes that no node has. */
+async function recoverRestored(
+  ctx: Context,
+  tools: Pick<Toolbox, 'fleet' | 'kube'>,
+  observed: Observation,
+): Promise<readonly AffectedVolume[]> {
+  const running = tools.fleet.spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts);
+  // First of all, because the kubelets start the restored pods.
+  const missing = await findLost(ctx, tools, observed, running, 'block');
+  // These are the moves at the time of the backup.
+  for (const move of await readMoves(await tools.kube(ctx))) await forgetMove(ctx, tools, move);
+  const recovery = await recoverVolumes(ctx, tools, { unreachable: unreachableMachines(observed) });
+  reportRecovery(ctx, recovery);
+  const survivors = recovery.volumes.filter(({ result }) => result !== 'gone').map(({ volume }) => volume);
+  return missing.filter(({ volume }) => !survivors.includes(volume));
 }

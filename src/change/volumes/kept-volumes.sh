@@ -1,24 +1,8 @@
 #!/bin/sh
-# list [VOLUME]       prints the KiB, where it has moved, and the directory of each kept volume, oldest first
 # restore KEPT PATH   moves the directory back, and prints `restored` unless it is gone
 # purge KEPT          deletes the directory, and prints `purged` unless it is gone
 set -eu
 . lib/kept-volumes.sh
-
-list() {
-  left=10
-  kept_entries | while IFS= read -r entry; do
-    case $entry in *"${1:+_$1}") ;; *) continue ;; esac
-    for path in "$entry"/* "$entry"/.[!.]*; do
-      is_directory "$path" || continue
-      size=
-      # A large volume must not delay the names of the others.
-      if [ $left -gt 0 ]; then size=$(timeout $((2 * TIME_FACTOR)) du -skx "$path") || left=$((left - 2)); fi
-      moved=$(cat "$entry/$MOVED_MARK_NAME" 2> /dev/null) || moved=
-      printf '%s%s\t%s\n' "${size%%[!0-9]*}" "${moved:+ $moved}" "$path"
-    done
-  done
-}
 
 restore() (
   lock_store "${1%/*}"
@@ -33,7 +17,6 @@ restore() (
 )
 
 case $1 in
-  list) list "${2:-}" ;;
   restore) restore "$2" "$3" ;;
   purge) if purge "${2%/*}"; then echo purged; else [ $? = 3 ]; fi ;;
 esac

@@ -1,21 +1,16 @@
 // The data of deleted local volumes, which stays on its node for storage.keepDeleted.
 
-import { resolve } from 'node:path/posix';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { hasEnded } from '../../cluster/pods/pods.ts';
-import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
-import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { messageOf, QuorateError } from '../../core/errors.ts';
-import { firstLine, shellJoin } from '../../core/text.ts';
-import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
-import type { Fleet } from '../../machines/fleet.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { shellJoin } from '../../core/text.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HELPER_POD, LOCAL_PATH_NAMESPACE, localPath } from '../../node/addons/local-path/local-path.ts';
 import { renderScript } from '../../node/scripts/script.ts';
-import { isNode } from '../../spec/types.ts';
+import type { Copy } from './copies.ts';
 import script from './kept-volumes.sh';
-import { missingVolumes } from './missing.ts';
 
 /** The provisioner gives a helper pod two minutes before it tries another. */
 const TEARDOWN_DEADLINE_MS = 180_000;
@@ -38,68 +33,26 @@ export interface KeptVolume {
   readonly movedTo?: string;
 }
 
-export interface MachineProblem {
-  readonly machine: string;
-  readonly problem: string;
-}
-
 async function run(ctx: Context, host: Machine, args: readonly string[], timeoutMs?: number): Promise<string> {
   return (await host.exec(ctx, ['sh', '-c', renderScript(script), 'kept-volumes', ...args], { timeoutMs })).stdout;
 }
 
-/** Oldest first. `only`: the name of a volume. Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
-export async function listKept(ctx: Context, host: Machine, only = ''): Promise<readonly KeptVolume[]> {
-  const lines = (await run(ctx, host, ['list', only])).matchAll(
-    /^(\d*)(?: (\S+))?\t((.*)\/[^/\n]+\/(\d+)_([^/\n]+)\/([^/\n]+))$/gm,
-  );
-  return [...lines].map(([, used, movedTo, keptPath = '', parent, seconds, volume = '', name = '']) => {
-    const path = `${parent}/${name}`;
-    const parts = name.startsWith(`${volume}_`) ? name.split('_') : path.split('/').filter((part) => part !== volume);
-    const claim = parts.slice(-2).join('/');
-    const deletedAt = new Date(Number(seconds) * 1000).toISOString();
-    const bytes = used ? Number(used) * 1024 : undefined;
-    return { machine: host.name, volume, claim, path, keptPath, deletedAt, bytes, ...(movedTo && { movedTo }) };
-  });
+/** Oldest first. Pure. */
+export function keptOf(copies: readonly Copy[]): readonly KeptVolume[] {
+  return copies
+    .filter(({ state }) => state === 'kept')
+    .map(({ machine, volume, claim, path, directory: keptPath, deletedAt = '', bytes, movedTo }) => {
+      return { machine, volume, claim, path, keptPath, deletedAt, bytes, ...(movedTo && { movedTo }) };
+    })
+    .sort((a, b) => a.deletedAt.localeCompare(b.deletedAt));
 }
 
-/** Oldest first. `problems`: machines that may have more. Throws MACHINE_NOT_FOUND. */
-export async function listAllKept(
-  ctx: Context,
-  fleet: Fleet,
-  names: readonly string[] = fleet.spec.machines.filter(isNode).map(({ name }) => name),
-): Promise<{ readonly volumes: readonly KeptVolume[]; readonly problems: readonly MachineProblem[] }> {
-  const problems: MachineProblem[] = [];
-  const lists = await mapLimit(names, MACHINES_AT_ONCE, (machine) =>
-    listKept(ctx, fleet.machine(machine)).catch((error: unknown) => {
-      throwIfAborted(ctx);
-      problems.push({ machine, problem: firstLine(messageOf(error)) });
-      return [];
-    }),
-  );
-  return { volumes: lists.flat().sort((a, b) => a.deletedAt.localeCompare(b.deletedAt)), problems };
-}
-
-/** A path alone is not enough: with a pathPattern, claims of one name share it. */
-export async function findKept(ctx: Context, host: Machine, volume: ClaimedVolume): Promise<KeptVolume | undefined> {
-  const kept = await listKept(ctx, host, volume.name);
-  return kept.filter(({ path, movedTo }) => movedTo === undefined && path === resolve('/', volume.path ?? '')).at(-1);
-}
-
-/** Idempotent. `present`: nothing is kept, and the directory is in place. Throws COMMAND_FAILED if both exist. */
-export async function restoreKept(
-  ctx: Context,
-  host: Machine,
-  volume: ClaimedVolume,
-): Promise<'restored' | 'present' | 'gone'> {
-  const kept = await findKept(ctx, host, volume);
-  const outcome = kept && (await run(ctx, host, ['restore', kept.keptPath, kept.path])).trim();
-  if (outcome === 'restored') return outcome;
-  if (kept && outcome === 'occupied') {
-    const message = `the data of claim ${volume.claim} cannot be moved back: ${kept.path} exists on ${host.name}`;
-    const inspect = shellJoin(['quorate', 'machine', 'exec', host.name, '--', 'ls', '-la', kept.path, kept.keptPath]);
-    throw new QuorateError('COMMAND_FAILED', message, { hint: `move it away if no claim uses it; see: ${inspect}` });
-  }
-  return (await missingVolumes(ctx, host, [volume], 'check')).length === 0 ? 'present' : 'gone';
+/** Does nothing if the copy has gone. Throws COMMAND_FAILED if its path is taken. */
+export async function restoreKept(ctx: Context, host: Machine, { claim, path, directory }: Copy): Promise<void> {
+  if ((await run(ctx, host, ['restore', directory, path])).trim() !== 'occupied') return;
+  const message = `the data of claim ${claim} cannot be moved back: ${path} exists on ${host.name}`;
+  const inspect = shellJoin(['quorate', 'machine', 'exec', host.name, '--', 'ls', '-la', path, directory]);
+  throw new QuorateError('COMMAND_FAILED', message, { hint: `move it away if no claim uses it; see: ${inspect}` });
 }
 
 /** False if the timer or a restore was faster. Throws COMMAND_FAILED if something is mounted in it. */

@@ -6,16 +6,15 @@ import { renderScript } from '../../node/scripts/script.ts';
 import script from './check-volumes.sh';
 
 /** With `block`, the kubelet cannot create them afterwards. Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
-export async function missingVolumes(
+export async function missingVolumes<T extends Pick<ClaimedVolume, 'path' | 'isCreatedIfMissing'>>(
   ctx: Context,
   host: Machine,
-  volumes: readonly ClaimedVolume[],
+  volumes: readonly T[],
   mode: 'check' | 'block',
-): Promise<readonly ClaimedVolume[]> {
+): Promise<readonly T[]> {
   const known = volumes.filter(({ path }) => path !== undefined && /^\/[^\n]*\S$/.test(path));
   if (known.length === 0) return [];
-  const lineOf = ({ path = '', isCreatedIfMissing }: ClaimedVolume) =>
-    `${isCreatedIfMissing ? mode : 'check'} ${bare(path)}\n`;
+  const lineOf = ({ path = '', isCreatedIfMissing }: T) => `${isCreatedIfMissing ? mode : 'check'} ${bare(path)}\n`;
   const stdin = known.map(lineOf).join('');
   const { stdout } = await host.exec(ctx, ['sh', '-c', renderScript(script), 'check-volumes'], { stdin });
   return known.filter(({ path = '' }) => stdout.split('\n').includes(bare(path)));

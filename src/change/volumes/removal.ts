@@ -1,24 +1,21 @@
 // Which volumes the removal of a machine, or of a whole cluster, deletes or orphans.
 
-import { basename } from 'node:path/posix';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import { type ClaimedVolume, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
-import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { bytes } from '../../core/terminal/format.ts';
 import { scaledTimeout } from '../../core/time/time-factor.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { PowerState } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
-import { isNode } from '../../spec/types.ts';
 import { affected, type Listed, shortName, volumeDetail } from '../plan/affected-volumes.ts';
 import type { StepDetail } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { incompletePlan } from '../plan/warnings.ts';
-import { listAllKept } from './kept.ts';
-import listVolumes from './list-volumes.sh';
+import { surveyCopies } from './copies.ts';
+import { keptOf } from './kept.ts';
+import { judgeCopies } from './newest.ts';
 
 /** An API server that is down takes half a minute to time out. */
 const API_DEADLINE_MS = 8_000;
@@ -73,8 +70,8 @@ export interface Inventory {
 /** The data of deleted claims, which the API does not know. Throws only ABORTED. */
 export async function findKeptData(ctx: Context, fleet: Fleet, names?: readonly string[]): Promise<Inventory> {
   if (fleet.spec.storage === undefined) return { volumes: [] };
-  const found = await listAllKept(ctx, fleet, names);
-  const deleted = found.volumes.filter(({ movedTo }) => movedTo === undefined);
+  const found = await surveyCopies(ctx, fleet, { machines: names, countsBytes: true });
+  const deleted = keptOf(found.copies).filter(({ movedTo }) => movedTo === undefined);
   const volumes = deleted.map(({ volume: name, claim, machine, keptPath: path, bytes: used }) => {
     const size = `${used === undefined ? 'unknown size' : bytes(used)}, kept since its deletion`;
     return { name, claim, size, path, machine, createdMs: 0 };
@@ -105,26 +102,29 @@ export function machineOf({ spec }: Fleet, volume: ClaimedVolume): string | unde
   return spec.machines.find(({ name }) => isOnNode(volume, name))?.name;
 }
 
-/** local-path-provisioner names a directory after its volume, namespace and claim. `unseen`: unreachable nodes. */
+/** The directories of local-path-provisioner, also those that a move has set aside. `unseen`: unreachable nodes. */
 export async function findDirectories(
   ctx: Context,
   fleet: Fleet,
-  names: readonly string[] = fleet.spec.machines.filter(isNode).map(({ name }) => name),
+  names?: readonly string[],
 ): Promise<{ readonly volumes: readonly PlacedVolume[]; readonly unseen: readonly string[] }> {
-  const argv = ['sh', '-c', renderScript(listVolumes), 'list-volumes'];
-  const results = await mapLimit(names, MACHINES_AT_ONCE, (name) =>
-    fleet
-      .machine(name)
-      .exec(ctx, argv)
-      .catch(() => undefined),
-  );
-  throwIfAborted(ctx);
-  const volumes = names.flatMap((machine, index) =>
-    [...(results[index]?.stdout ?? '').matchAll(/^(\S*)\t(\d*)\t(.+)$/gm)].map(([, created, used, path = '']) => {
-      const [name = '', namespace, claim] = basename(path).split('_');
-      const size = used ? `${bytes(Number(used) * 1024)} used` : 'unknown size';
-      return { name, claim: `${namespace}/${claim}`, size, path, machine, createdMs: Number(created) * 1000 };
-    }),
-  );
-  return { volumes, unseen: names.filter((_name, index) => results[index] === undefined) };
+  const { copies, problems } = await surveyCopies(ctx, fleet, { machines: names, countsBytes: true });
+  const newest = [...Map.groupBy(copies, ({ volume }) => volume)].flatMap(([name, own]) => {
+    const verdict = judgeCopies({ name, isCreatedIfMissing: false }, own, []);
+    if (verdict.kind === 'found') return verdict.newest;
+    return verdict.kind === 'disputed' ? verdict.rivals : [];
+  });
+  const volumes = newest
+    .filter(({ state }) => state !== 'kept')
+    .map(({ volume: name, claim, directory: path, machine, createdMs, bytes: used }) => {
+      return {
+        name,
+        claim,
+        size: used === undefined ? 'unknown size' : `${bytes(used)} used`,
+        path,
+        machine,
+        createdMs,
+      };
+    });
+  return { volumes, unseen: problems.map(({ machine }) => machine) };
 }

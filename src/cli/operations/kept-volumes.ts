@@ -1,5 +1,6 @@
 // Selects and purges the kept data of deleted volumes, for `quorate volume`.
-import { type KeptVolume, listAllKept, type MachineProblem, purgeKept } from '../../change/volumes/kept.ts';
+import { type Copy, isOfMove, type MachineProblem, surveyCopies } from '../../change/volumes/copies.ts';
+import { type KeptVolume, keptOf, purgeKept } from '../../change/volumes/kept.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
@@ -11,10 +12,14 @@ export interface VolumeFilter {
   readonly machine?: string;
 }
 
+export type MovingCopy = Pick<Copy, 'claim' | 'volume' | 'machine' | 'state' | 'directory' | 'bytes' | 'movedTo'>;
+
 export interface KeptList {
   readonly keepDeleted?: string;
   /** Without keepDeleted, nothing expires. */
   readonly volumes: readonly (KeptVolume & { readonly expiresAt?: string })[];
+  /** The copies of unfinished moves. They never expire, and a purge leaves them. */
+  readonly moving: readonly MovingCopy[];
   readonly problems: readonly MachineProblem[];
 }
 
@@ -30,11 +35,14 @@ export async function selectKept(
   { namespace, machine }: VolumeFilter,
   names: readonly string[] = [],
 ): Promise<KeptList> {
-  const { volumes: all, problems } = await listAllKept(ctx, fleet, machine === undefined ? undefined : [machine]);
+  const machines = machine === undefined ? undefined : [machine];
+  const { copies, problems } = await surveyCopies(ctx, fleet, { machines, countsBytes: true });
+  const isInNamespace = ({ claim }: Pick<Copy, 'claim'>) =>
+    namespace === undefined || claim.startsWith(`${namespace}/`);
   const isNamed = ({ volume, claim }: KeptVolume, name: string): boolean =>
     name === volume || name === claim || `${namespace ?? ''}/${name}` === claim;
-  const selected = all
-    .filter(({ claim }) => namespace === undefined || claim.startsWith(`${namespace}/`))
+  const selected = keptOf(copies)
+    .filter(isInNamespace)
     .filter((kept) => names.length === 0 || names.some((name) => isNamed(kept, name)));
   const unknown = names.find((name) => !selected.some((kept) => isNamed(kept, name)));
   if (unknown !== undefined && problems.length === 0)
@@ -42,7 +50,15 @@ export async function selectKept(
   const keepDeleted = fleet.spec.storage?.keepDeleted;
   const expiry = ({ deletedAt }: KeptVolume): string | undefined =>
     keepDeleted && new Date(Date.parse(deletedAt) + retentionSeconds(keepDeleted) * 1000).toJSON();
-  return { keepDeleted, volumes: selected.map((kept) => ({ ...kept, expiresAt: expiry(kept) })), problems };
+  const volumes = selected.map((kept) => ({ ...kept, expiresAt: expiry(kept) }));
+  return { keepDeleted, volumes, moving: movingOf(copies).filter(isInNamespace), problems };
+}
+
+function movingOf(copies: readonly Copy[]): readonly MovingCopy[] {
+  return copies.filter(isOfMove).map(({ volume, machine, state, directory, bytes, movedTo }) => {
+    const claim = copies.find((one) => one.volume === volume && one.claim !== '')?.claim ?? volume;
+    return { claim, volume, machine, state, directory, bytes, movedTo };
+  });
 }
 
 /** One volume that cannot be purged does not hold back the others. */

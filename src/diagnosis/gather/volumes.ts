@@ -1,8 +1,10 @@
-// For `quorate status` and `diagnose`: claims whose local volume is gone.
+// For `quorate status` and `diagnose`: claims whose local volume is not where their pods look for it.
 
-import { findKept } from '../../change/volumes/kept.ts';
+import { unreachableMachines } from '../../change/volumes/copies.ts';
+import { isLocalPathVolume, type Located, locateVolumes } from '../../change/volumes/locate.ts';
 import { missingVolumes } from '../../change/volumes/missing.ts';
 import { type Move, readMoves } from '../../change/volumes/move/record.ts';
+import { obstacleOf, olderCopyTexts, placeOf, RECOVER_COMMAND } from '../../change/volumes/newest.ts';
 import type { Situation } from '../../cluster/findings/finding.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observed.ts';
@@ -32,23 +34,27 @@ export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observat
     const own = expected.filter((volume) => isOnNode(volume, node.name, node));
     return own.length === 0 ? [] : await missingVolumes(ctx, fleet.machine(node.name), own, 'check');
   });
-  const situations: Situation[] = [];
-  const moves =
-    missing.flat().length === 0
-      ? []
-      : await readMoves(
-          kube,
-          reached.map(({ name }) => name),
-        );
-  for (const volume of expected) {
-    const move = moves.find(({ volumes }) => volumes.some(({ name }) => name === volume.name));
-    if (move !== undefined && missing.flat().includes(volume)) {
-      situations.push(situationOfMove(volume, move));
-      continue;
-    }
-    const cause = await causeOf(ctx, fleet, observed, volume, missing.flat().includes(volume));
-    if (cause !== undefined) situations.push(situationOf(volume, podsOf(volume), cause));
-  }
+  const lost = expected.flatMap((volume) => {
+    const cause = causeOf(fleet, observed, volume, missing.flat().includes(volume));
+    return cause === undefined ? [] : { volume, cause };
+  });
+  if (lost.length === 0) return [];
+  const moves = await readMoves(kube);
+  const moveOf = ({ name }: ClaimedVolume) => moves.find(({ volumes }) => findByName(volumes, name) !== undefined);
+  const wanted = lost.map(({ volume }) => volume).filter(isLocalPathVolume);
+  const located =
+    wanted.length === 0 ? [] : (await locateVolumes(ctx, fleet, kube, wanted, unreachableMachines(observed))).volumes;
+  const situations = lost.map(({ volume, cause }) => {
+    const found = located.find((one) => one.volume === volume);
+    const move = moveOf(volume);
+    const isMoving = found?.copies.some(({ state }) => state === 'aside') && found.verdict.kind !== 'disputed';
+    if (move !== undefined && isMoving && findByName(reached, move.source)) return situationOfMove(volume, move);
+    const pods = podsOf(volume);
+    return (
+      (found && situationElsewhere(found, pods)) ??
+      situationOf(volume, pods, cause, olderCopyTexts(found?.copies ?? []))
+    );
+  });
   return escapeControlCharacters(situations);
 }
 
@@ -60,13 +66,7 @@ interface Cause {
 }
 
 /** A machine that is only down, or that has yet to join, is another situation. */
-async function causeOf(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observed,
-  volume: ClaimedVolume,
-  isMissing: boolean,
-): Promise<Cause | undefined> {
+function causeOf(fleet: Fleet, observed: Observed, volume: ClaimedVolume, isMissing: boolean): Cause | undefined {
   const { pins, path } = volume;
   const nodes = observed.kube?.nodes ?? [];
   const node = nodes.find((one) => isOnNode(volume, one.name, one));
@@ -79,10 +79,7 @@ async function causeOf(
     return isKnown ? undefined : { machine, text: `${machine} has left the cluster`, keep };
   }
   if (!isMissing) return undefined;
-  const kept = fleet.spec.storage && (await findKept(ctx, fleet.machine(machine), volume));
-  const keep = kept
-    ? `its data is kept in ${kept.keptPath}; move that back before it expires, and the pods start`
-    : `if you have a copy, put it in that directory on ${machine}, and the pods start`;
+  const keep = `if you have a copy, put it in that directory on ${machine}, and the pods start`;
   return { machine, text: `${machine} does not have the directory ${path}`, keep };
 }
 
@@ -101,18 +98,48 @@ function situationOfMove({ claim }: ClaimedVolume, { source, target }: Move): Si
   };
 }
 
+const pendingText = (pods: readonly string[]): readonly string[] =>
+  pods.length === 0 ? [] : [`Pending, so as not to start on an empty volume: ${pods.join(', ')}`];
+
+/** Undefined if all nodes have responded, and none has the data. */
+function situationElsewhere({ volume, verdict }: Located, pods: readonly string[]): Situation | undefined {
+  if (verdict.kind === 'gone') return undefined;
+  const common = {
+    id: 'volume-lost',
+    ...(pods.length > 0 && { fails: 'workloads' as const }),
+    command: RECOVER_COMMAND,
+    kind: 'repair',
+    does: 'binds the claim to the newest copy of its data',
+  } as const;
+  if (verdict.kind !== 'found') {
+    const { why, fix } = obstacleOf(verdict);
+    return {
+      ...common,
+      title: `claim ${volume.claim} waits for its data`,
+      found: [why, ...pendingText(pods), `first ${fix}`],
+    };
+  }
+  const { newest } = verdict;
+  const expiry = newest.state === 'kept' ? ', as a deleted volume that will expire' : '';
+  return {
+    ...common,
+    title: `claim ${volume.claim} is not bound to its data, which is on ${newest.machine}`,
+    found: [`its newest data is in ${placeOf(newest)}${expiry}`, ...pendingText(pods)],
+  };
+}
+
 function situationOf(
   { claim, size }: ClaimedVolume,
   pods: readonly string[],
   { machine, text, keep }: Cause,
+  older: readonly string[],
 ): Situation {
   const [namespace = '', name] = claim.split('/');
   const objects = [`pvc/${name}`, ...pods.map((pod) => `pod/${pod}`)];
-  const waiting = pods.length === 0 ? [] : [`Pending, so as not to start on an empty volume: ${pods.join(', ')}`];
   return {
     id: 'volume-lost',
     title: `the volume of claim ${claim} (${size} on ${machine}) is missing`,
-    found: [text, ...waiting, keep],
+    found: [text, ...pendingText(pods), ...older.map((one) => `${one}, then: ${RECOVER_COMMAND}`), keep],
     ...(pods.length > 0 && { fails: 'workloads' }),
     command: shellJoin(['quorate', 'kubectl', 'delete', '-n', namespace, ...objects, '--wait=false']),
     kind: 'repair',

@@ -30,14 +30,16 @@ interface Scene {
 async function plan({ keepDeleted, isDown, hasClaim, hasVolume }: Scene): Promise<PlannedObject[]> {
   const ctx = silentContext();
   const { kube, close } = await startApi(ctx, ({ path }) => {
-    if (path.endsWith('/nodes')) return { body: { items: [] } };
+    if (/\/(nodes|persistentvolumes)$/.test(path)) return { body: { items: [] } };
     return hasVolume && path.endsWith('/pvc-1') ? { body: volume } : undefined;
   });
   onTestFinished(close);
   const exec = async () =>
-    isDown ? Promise.reject(new QuorateError('MACHINE_UNREACHABLE', 'w1 is down')) : { stdout: `4\t${KEPT}\n` };
+    isDown
+      ? Promise.reject(new QuorateError('MACHINE_UNREACHABLE', 'w1 is down'))
+      : { stdout: `1700000000_pvc-1\t\t0\t12\t0:777\t\t${KEPT}\n` };
   const fleet = {
-    spec: { storage: { keepDeleted }, machines: [{ name: 'w1' }] },
+    spec: { storage: { keepDeleted }, machines: [{ name: 'w1', role: 'worker' }] },
     machine: () => ({ name: 'w1', exec }),
   };
   const planned = (id: string, object: object, exists?: true) => ({
@@ -62,6 +64,6 @@ it('waits for no teardown without keepDeleted', async () => {
 it('brings back the volume that an existing claim waits for', async () => {
   expect(await plan({ keepDeleted: '1d', hasClaim: true })).toMatchObject([
     { action: 'keep' },
-    { action: 'create', location: { keptPath: KEPT } },
+    { action: 'create', location: { directory: KEPT } },
   ]);
 });

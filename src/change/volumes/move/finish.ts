@@ -2,22 +2,15 @@
 import { unlessMissing } from '../../../cluster/kube/client.ts';
 import { deletePod, hasEnded, podName } from '../../../cluster/pods/pods.ts';
 import type { Context } from '../../../core/context.ts';
-import { hasCode, messageOf, QuorateError } from '../../../core/errors.ts';
+import { hasCode, messageOf } from '../../../core/errors.ts';
 import { firstLine } from '../../../core/text.ts';
 import { throwIfAborted, waitFor } from '../../../core/time/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { onSite, type Site } from './host.ts';
+import { withoutOutdated } from './outdated.ts';
 import { rebind, stateOf } from './rebind.ts';
-import {
-  claimsText,
-  forgetCommand,
-  hasLostTarget,
-  type Move,
-  type MovingVolume,
-  readMoves,
-  removeMove,
-} from './record.ts';
+import { claimsText, hasLostTarget, type Move, type MovingVolume, readMoves, removeMove } from './record.ts';
 import { usesVolumes } from './users.ts';
 
 /** The scheduler tries a pod that nothing has woken again after five minutes. */
@@ -37,27 +30,23 @@ export const targetOf = (fleet: Fleet, { target }: Move, { name, targetPath: pat
 });
 
 const unlessUnreachable = (error: unknown): undefined | Promise<never> =>
-  hasCode(error, 'MACHINE_UNREACHABLE') ? undefined : Promise.reject(error);
+  hasCode(error, 'MACHINE_UNREACHABLE', 'MACHINE_NOT_FOUND') ? undefined : Promise.reject(error);
 
 /** For a move with `replacements`. It needs no source. Throws VOLUME_NOT_MOVED, WAIT_TIMED_OUT, MACHINE_UNREACHABLE. */
 export async function switchVolumes(ctx: Context, tools: Tools, move: Move): Promise<void> {
   const kube = await tools.kube(ctx);
   // All copies are in place before the first PersistentVolume changes, and the target may have gone since.
   const states = await Promise.all((move.replacements ?? []).map((one) => stateOf(kube, one)));
-  if (!states.includes('replaced'))
+  if (!states.includes('replaced')) {
     for (const volume of move.volumes) await onSite(ctx, targetOf(tools.fleet, move, volume), 'place');
+    await markSource(ctx, tools, move).catch(unlessUnreachable);
+  }
   for (const replacement of move.replacements ?? []) await rebind(ctx, tools, replacement);
 }
 
-/** Somebody may have put the source back by hand, or restored an API with an old record. Throws VOLUME_NOT_MOVED. */
-export async function refuseLiveSource(ctx: Context, { fleet }: Tools, move: Move): Promise<void> {
-  for (const volume of move.volumes) {
-    if ((await onSite(ctx, sourceOf(fleet, move, volume), 'state').catch(unlessUnreachable)) !== 'present') continue;
-    const message = `claim ${volume.claim} was copied to ${move.target}, but ${move.source} has ${volume.path} again`;
-    throw new QuorateError('VOLUME_NOT_MOVED', message, {
-      hint: `to stay with the data on ${move.source}: ${forgetCommand(move)}`,
-    });
-  }
+/** A restore may lose the record, and must still know that the source is older. */
+async function markSource(ctx: Context, { fleet }: Tools, move: Move): Promise<void> {
+  for (const volume of move.volumes) await onSite(ctx, sourceOf(fleet, move, volume), 'mark', move.target);
 }
 
 /** Throws WAIT_TIMED_OUT. */
@@ -119,19 +108,43 @@ export async function endMoves(
   then: 'pause' | 'discard' | 'leave',
 ): Promise<void> {
   const onSource = (work: Promise<void>) => (then === 'leave' ? work.catch(unlessUnreachable) : work);
-  for (const move of await readMoves(await tools.kube(ctx), [source])) {
+  for (const move of await withoutOutdated(ctx, tools, await readMoves(await tools.kube(ctx), [source]))) {
     if (move.replacements === undefined) {
       await onSource(reopenSource(ctx, tools, move));
       if (then !== 'pause') await discardCopy(ctx, tools, move);
       else ctx.emit('warning', { text: pausedText(move) });
       continue;
     }
-    await refuseLiveSource(ctx, tools, move);
     await switchVolumes(ctx, tools, move);
     await awaitScheduled(ctx, tools, move);
     await onSource(keepSource(ctx, tools, move));
     await removeMove(await tools.kube(ctx), move);
     ctx.emit('note', { text: `finished the move of ${claimsText(move.volumes)} to ${move.target}` });
+  }
+}
+
+/** Before volumes leave a node again: a new move would replace the record of the one that has brought them. */
+export async function endArrivals(ctx: Context, tools: Tools, node: string): Promise<void> {
+  const moves = (await readMoves(await tools.kube(ctx))).filter(({ source, target }) =>
+    [source, target].includes(node),
+  );
+  for (const move of await withoutOutdated(ctx, tools, moves)) {
+    if (move.target !== node || move.replacements === undefined) continue;
+    await switchVolumes(ctx, tools, move);
+    await keepSource(ctx, tools, move).catch(unlessUnreachable);
+    await removeMove(await tools.kube(ctx), move);
+    ctx.emit('note', { text: `finished the move of ${claimsText(move.volumes)} to ${node}` });
+  }
+}
+
+/** Leaves the rest to recoverVolumes. Only the record says that a copy is verified, so such a move goes forward. */
+export async function endAllMoves(ctx: Context, tools: Tools): Promise<void> {
+  const kube = await tools.kube(ctx);
+  for (const move of await withoutOutdated(ctx, tools, await readMoves(kube))) {
+    if (move.replacements !== undefined) await switchVolumes(ctx, tools, move);
+    // The target has been removed before any pod could use its copy, so the source's mark is wrong.
+    else if (await hasLostTarget(kube, move)) await reopenSource(ctx, tools, move);
+    await removeMove(kube, move);
   }
 }
 

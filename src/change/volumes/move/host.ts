@@ -30,7 +30,7 @@ export interface Room {
   readonly isKubelets: boolean;
 }
 
-type Action = 'state' | 'measure' | 'room' | 'hide' | 'users' | 'unhide' | 'place' | 'keep' | 'discard';
+type Action = 'measure' | 'room' | 'hide' | 'users' | 'unhide' | 'place' | 'mark' | 'keep' | 'discard';
 
 export async function onSite(ctx: Context, site: Site, action: Action, ...args: readonly string[]): Promise<string> {
   const argv = ['sh', '-c', renderScript(script), 'move-volume', action, site.name, site.path, ...args];

@@ -14,11 +14,17 @@ rename_to_path() {
   rm -f -- "$path"
   mv -T -- "$1" "$path"
 }
+# mark TARGET. On a full disk, an empty file has to do.
+mark() { echo "$1" > "$leaving/$MOVED_MARK_NAME" || [ -e "$leaving/$MOVED_MARK_NAME" ]; }
+# The timer and a restore cannot read the provisioner's paths from the API.
+index_store() {
+  link=$KEPT_INDEX_DIR/$(echo "$store" | sha256sum | cut -c 1-32)
+  if [ "${store%/*}" != "$LOCAL_VOLUMES_DIR" ] && [ -d "$KEPT_INDEX_DIR" ]; then ln -sfn "$store" "$link"; fi
+}
 # Files vanish while du reads a volume that is in use. With -x, it would skip the files of an overlay.
 usage() { { du -sk -- "$1"; du -s --inodes -- "$1"; } 2> /dev/null | cut -f 1 | tr '\n' ' '; }
 
 case $action in
-  state) if [ "$data" = "$hidden" ]; then echo hidden; elif is_occupied; then echo present; else echo absent; fi ;;
   # Prints its KiB and inodes.
   measure)
     is_directory "$data" || fail "$path is not a directory"
@@ -38,6 +44,8 @@ case $action in
     take_over "$leaving"
     if [ "$data" = "$path" ]; then
       is_directory "$path" || fail "$path is not a directory"
+      rm -f "$leaving/$MOVED_MARK_NAME"
+      index_store
       mv -T -- "$path" "$hidden"
     fi
     if [ "$1" = block ] && ! is_occupied; then echo "$LOST_VOLUME_TEXT to this node: it moves to another." > "$path"; fi
@@ -54,22 +62,29 @@ case $action in
   place)
     if is_directory "$arriving/copy"; then
       take_over "$arriving"
+      index_store
       rename_to_path "$arriving/copy"
     fi
     is_directory "$path" || fail "the copy of $volume is gone"
     sync -f "$path"
     delete_trees "$arriving" ;;
+  # TARGET. From here on, pods may write to the target's copy.
+  mark)
+    is_directory "$hidden" || exit 0
+    mark "$1"
+    sync_directories "$leaving" ;;
   # [TARGET]. Without one, the claim was deleted.
   keep)
     [ -d "$leaving" ] || exit 0
     take_over "$leaving"
     is_directory "$hidden" || { delete_trees "$leaving"; exit 0; }
     rm -f "$leaving"/files.*
-    [ -z "${1:-}" ] || echo "$1" > "$leaving/$MOVED_MARK_NAME"
-    link=$KEPT_INDEX_DIR/$(echo "$store" | sha256sum | cut -c 1-32)
-    if [ "${store%/*}" != "$LOCAL_VOLUMES_DIR" ] && [ -d "$KEPT_INDEX_DIR" ]; then ln -sfn "$store" "$link"; fi
+    [ -z "${1:-}" ] || mark "$1"
+    index_store
     sync -f "$leaving"
-    mv -T -- "$leaving" "$store/$(date +%s)_$volume"
+    seconds=$(date +%s)
+    while [ -e "$store/${seconds}_$volume" ]; do seconds=$((seconds + 1)); done
+    mv -T -- "$leaving" "$store/${seconds}_$volume"
     rm -f "$store"/[0-9]*_"$volume"/lock
     sync_directories "$store" ;;
   discard)

@@ -9,7 +9,7 @@ import { waitFor } from '../../../core/time/wait.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 
 const PROVISIONER_NODE = 'local.path.provisioner/selected-node';
-const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
+export const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
 const MOVED_AT = 'quorate/moved-at';
 const CONFLICT = 409;
 const DEADLINE_MS = 180_000;
@@ -41,6 +41,11 @@ export function replacementOf(
       nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
     },
   };
+}
+
+/** A restored API lacks a node that has joined since, until its kubelet registers again. Throws KUBE_FAILED. */
+export async function readTargetNode(kube: KubeClient, name: string): Promise<V1Node> {
+  return (await unlessMissing(kube.get('Node', { name }))) ?? { metadata: { name } };
 }
 
 /** Dry runs, for webhooks and policies. Throws KUBE_FAILED, API_UNREACHABLE. */
@@ -78,7 +83,10 @@ export async function rebind(
   });
 }
 
-const pinOf = (volume: V1PersistentVolume) => toClaimedVolume(volume)?.pins.join();
+function placeOf(volume: V1PersistentVolume): string {
+  const { pins, path } = toClaimedVolume(volume) ?? {};
+  return `${pins?.join()} ${path}`;
+}
 
 /** Throws KUBE_FAILED, API_UNREACHABLE. */
 export async function stateOf(
@@ -87,14 +95,14 @@ export async function stateOf(
 ): Promise<'old' | 'deleted' | 'replaced'> {
   const found = await unlessMissing(kube.get('PersistentVolume', { name: replacement.metadata?.name ?? '' }));
   if (found === undefined) return 'deleted';
-  return pinOf(found) === pinOf(replacement) ? 'replaced' : 'old';
+  return placeOf(found) === placeOf(replacement) ? 'replaced' : 'old';
 }
 
 async function replace(kube: KubeClient, replacement: V1PersistentVolume): Promise<void> {
   const name = replacement.metadata?.name ?? '';
   const found = await unlessMissing(kube.get('PersistentVolume', { name }));
   if (found !== undefined) {
-    if (pinOf(found) === pinOf(replacement)) return;
+    if (placeOf(found) === placeOf(replacement)) return;
     const uid = found.metadata?.uid;
     // The provisioner deletes the data only of a Released volume, and this one stays Bound.
     await unlessMissing(kube.delete(`delete volume ${name}`, 'PersistentVolume', { name }, { preconditions: { uid } }));

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { V1PersistentVolume } from '../../../cluster/kube/api-types.ts';
 import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts';
-import { type ProgressMap, progressMap, removeEntryCommand } from '../../../cluster/kube/progress-map.ts';
+import { type ProgressMap, progressMap } from '../../../cluster/kube/progress-map.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import { type AffectedVolume, affected } from '../../plan/affected-volumes.ts';
 import { stateOf } from './rebind.ts';
@@ -61,9 +61,9 @@ const MOVES: ProgressMap<Move & { readonly at: string }> = progressMap(
 
 export const keyOf = ({ volumes }: Pick<Move, 'volumes'>): string => volumes[0]?.name ?? '';
 
-/** Throws API_UNREACHABLE, KUBE_FAILED, RECORD_UNREADABLE. */
-export async function readMoves(kube: KubeClient, sources: readonly string[]): Promise<readonly Move[]> {
-  const moves = [...(await MOVES.read(kube)).values()].filter(({ source }) => sources.includes(source));
+/** Without `sources`: all. Throws API_UNREACHABLE, KUBE_FAILED, RECORD_UNREADABLE. */
+export async function readMoves(kube: KubeClient, sources?: readonly string[]): Promise<readonly Move[]> {
+  const moves = [...(await MOVES.read(kube)).values()].filter(({ source }) => sources?.includes(source) ?? true);
   return Promise.all(
     moves.map(async (move) => ((await hasLostCopy(kube, move)) ? { ...move, replacements: undefined } : move)),
   );
@@ -81,7 +81,6 @@ export async function hasLostTarget(kube: KubeClient, { target }: Move): Promise
 
 export const writeMove = (kube: KubeClient, move: Move): Promise<void> => MOVES.write(kube, { [keyOf(move)]: move });
 export const removeMove = (kube: KubeClient, move: Move): Promise<void> => MOVES.remove(kube, keyOf(move));
-export const forgetCommand = (move: Move): string => removeEntryCommand(MOVES_MAP, keyOf(move));
 
 /** `claim shop/ledger`, `claims shop/data, shop/wal` */
 export function claimsText(volumes: readonly { readonly claim: string }[]): string {

@@ -20,19 +20,34 @@ const config = paths.extend({ storageClassConfigs: z.record(z.string(), paths).o
 /** Undefined if the provisioner's configuration gives the target no directory. */
 export type PathFinder = (path: string, source: string, target: string) => string | undefined;
 
-/** A volume keeps its path, unless the target has other directories. Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readPathFinder(kube: KubeClient): Promise<PathFinder> {
+type PathMap = NonNullable<z.infer<typeof paths>['nodePathMap']>;
+
+async function readPathMaps(kube: KubeClient): Promise<readonly PathMap[]> {
   const found = await unlessMissing(
     kube.get('ConfigMap', { namespace: LOCAL_PATH_NAMESPACE, name: LOCAL_PATH_CONFIG }),
   );
   const { data } = config.safeParse(parseJson(found?.data?.['config.json'] ?? ''));
-  const maps = [data, ...Object.values(data?.storageClassConfigs ?? {})].map((one) => one?.nodePathMap ?? []);
+  return [data, ...Object.values(data?.storageClassConfigs ?? {})].map((one) => one?.nodePathMap ?? []);
+}
+
+const withSlash = (directory: string): string => directory.replace(/\/*$/, '/');
+
+/** Every path that moves can have given a volume with this path. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readPossiblePaths(kube: KubeClient): Promise<(path: string) => readonly string[]> {
+  const bases = (await readPathMaps(kube)).flat().flatMap((one) => one.paths.map(withSlash));
+  return (path) => {
+    const rests = bases.flatMap((base) => (path.startsWith(base) ? path.slice(base.length) : []));
+    return [...new Set([path, ...rests.flatMap((rest) => bases.map((base) => base + rest))])];
+  };
+}
+
+/** A volume keeps its path, unless the target has other directories. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readPathFinder(kube: KubeClient): Promise<PathFinder> {
+  const maps = await readPathMaps(kube);
   return (path, source, target) => {
     for (const map of maps) {
       const [from = [], to = []] = [source, target].map((name) =>
-        (map.find(({ node }) => node === name) ?? map.find(({ node }) => node === OTHER_NODES))?.paths.map((one) =>
-          one.replace(/\/*$/, '/'),
-        ),
+        (map.find(({ node }) => node === name) ?? map.find(({ node }) => node === OTHER_NODES))?.paths.map(withSlash),
       );
       const base = from.find((one) => path.startsWith(one));
       if (base !== undefined) return to.includes(base) ? path : to[0]?.concat(path.slice(base.length));

@@ -8,7 +8,7 @@ import { renderKeptList } from '../../screens/kept-volumes.ts';
 export const command: CommandDefinition = {
   kind: 'KeptVolumeList',
   description:
-    'Lists deleted local volumes whose data is still on a node, oldest first. Data goes before it expires if its disk is short of space. It works without the API, and exits with 12 if it could not reach every node.',
+    'Lists deleted local volumes whose data is still on a node, oldest first, and the copies of unfinished moves. Data goes before it expires if its disk is short of space. It works without the API, and exits with 12 if it could not reach every node.',
   examples: [
     ['quorate volume list', ''],
     ['quorate volume list -n shop -o json', 'with the directories that hold the data'],

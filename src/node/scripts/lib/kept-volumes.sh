@@ -5,13 +5,15 @@
 
 is_directory() { [ -d "$1" ] && [ ! -L "$1" ]; }
 
+stores() {
+  # A reset deletes the index and keeps the volumes.
+  echo "$LOCAL_VOLUMES_DIR/$KEPT_DIR_NAME"
+  for link in "$KEPT_INDEX_DIR"/*; do [ ! -L "$link" ] || readlink -- "$link"; done
+}
+
 # entries PATTERN: the paths of matching entries in all stores, oldest first.
 entries() {
-  {
-    # A reset deletes the index and keeps the volumes.
-    echo "$LOCAL_VOLUMES_DIR/$KEPT_DIR_NAME"
-    for link in "$KEPT_INDEX_DIR"/*; do [ ! -L "$link" ] || readlink -- "$link"; done
-  } | while IFS= read -r store; do
+  stores | while IFS= read -r store; do
     if [ "${store##*/}" != "$KEPT_DIR_NAME" ] || ! is_directory "$store"; then continue; fi
     for entry in "$store"/$1; do
       case ${entry##*/} in *[!a-z0-9._-]*) continue ;; esac

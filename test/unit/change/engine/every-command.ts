@@ -258,6 +258,7 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
     ...['adopt', 'import settings', 'import terraform', 'import kubeadm', 'artifacts pull', 'artifacts bundle'],
     ...['backup save', 'backup prune', 'backup fetch', 'backup rehearse', 'backup key create', 'volume purge'],
   ],
+  'it changes only local volumes and their claims': ['volume recover'],
   'it only starts machines': ['machine start'],
   'stopping is its last step': ['machine kill', 'recover split'],
   'it stops no more than `etcd defrag`': ['etcd alarms clear'],

@@ -1,7 +1,8 @@
 // The scripts for deleted volumes, on real file systems in a mount namespace.
 import { existsSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { findKept, type KeptVolume, listKept, purgeKept, restoreKept } from '../../../../src/change/volumes/kept.ts';
+import { type Copy, listCopies } from '../../../../src/change/volumes/copies.ts';
+import { type KeptVolume, keptOf as keptAmong, purgeKept, restoreKept } from '../../../../src/change/volumes/kept.ts';
 import { explainWipe } from '../../../../src/change/volumes/removal.ts';
 import { purgeAll, selectKept } from '../../../../src/cli/operations/kept-volumes.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
@@ -45,8 +46,12 @@ function deleted(name: string, path = `${ROOT}/${name}_shop_db`): ClaimedVolume 
   exec(['teardown', name, path]);
   return { name, claim: 'shop/db', size: '1Gi', pins: [], path, isCreatedIfMissing: false, createdMs: 0 };
 }
-const keptOf = async (volume: ClaimedVolume) => (await findKept(ctx, host, volume)) as KeptVolume;
-const names = async () => (await listKept(ctx, host)).map(({ volume }) => volume);
+const listKept = async () => keptAmong(await listCopies(ctx, host));
+const keptOf = async ({ name }: ClaimedVolume) =>
+  (await listKept()).find(({ volume }) => volume === name) as KeptVolume;
+const copyOf = async ({ name }: ClaimedVolume) =>
+  (await listCopies(ctx, host)).find(({ volume }) => volume === name) as Copy;
+const names = async () => (await listKept()).map(({ volume }) => volume);
 
 describe.runIf(canChroot())('deleted volumes', () => {
   beforeEach(() => {
@@ -66,9 +71,9 @@ describe.runIf(canChroot())('deleted volumes', () => {
     exec(['teardown', 'pvc-1', `${volume.path}`]);
     expect(exec(['ls', root])).toBe('');
     expect(exec(['stat', '-c', '%a', `${root}/.quorate-deleted`])).toBe('700\n');
-    expect(await listKept(ctx, host)).toMatchObject([{ volume: 'pvc-1', claim: 'shop/db', path: volume.path }]);
-    expect(await restoreKept(ctx, host, volume)).toBe('restored');
-    expect(await restoreKept(ctx, host, volume)).toBe('present');
+    expect(await listKept()).toMatchObject([{ volume: 'pvc-1', claim: 'shop/db', path: volume.path }]);
+    const copy = await copyOf(volume);
+    for (const _ of [1, 2]) await restoreKept(ctx, host, copy);
     expect(node.get(`${volume.path}/rows`)).toBe('pvc-1');
   });
 
@@ -77,11 +82,11 @@ describe.runIf(canChroot())('deleted volumes', () => {
     const first = deleted('pvc-1', path);
     deleted('pvc-2', path);
     sh(`mkdir ${path}`);
-    await expect(restoreKept(ctx, host, first)).rejects.toThrow(`${path} exists on worker1`);
+    await expect(restoreKept(ctx, host, await copyOf(first))).rejects.toThrow(`${path} exists on worker1`);
     sh(`rmdir ${path}; echo 'quorate: this volume is lost.' > ${path}`);
-    await restoreKept(ctx, host, first);
+    await restoreKept(ctx, host, await copyOf(first));
     expect(node.get(`${path}/rows`)).toBe('pvc-1');
-    expect(await listKept(ctx, host)).toMatchObject([{ volume: 'pvc-2', claim: 'shop/db' }]);
+    expect(await listKept()).toMatchObject([{ volume: 'pvc-2', claim: 'shop/db' }]);
   });
 
   it('are not kept on a node without the timer', () => {
@@ -96,7 +101,7 @@ describe.runIf(canChroot())('deleted volumes', () => {
     node.put(`${STORE}/2020_notes/rows`);
     expect(sh(`age pvc-1 25; age pvc-2 23; rm -r ${KEPT_INDEX_DIR}; expire`)).toMatch(/^purged \S+-1: it has expired$/);
     expect(await names()).toEqual(['pvc-2']);
-    expect(await restoreKept(ctx, host, old)).toBe('gone');
+    expect(await copyOf(old)).toBeUndefined();
     expect(node.get(`${STORE}/2020_notes/rows`)).toBe('x');
   });
 
@@ -157,14 +162,14 @@ describe.runIf(canChroot())('deleted volumes', () => {
     const volume = deleted('pvc-1');
     node.fake('rm', 'kill -9 $PPID');
     await expect(purgeKept(ctx, host, await keptOf(volume))).rejects.toThrow();
-    expect(await restoreKept(ctx, host, volume)).toBe('gone');
+    expect(await copyOf(volume)).toBeUndefined();
     expect(sh(`/bin/rm /fakes/rm; expire; ls ${STORE}`)).toBe('');
   });
 
   it('survive a purge that listed them before they were restored', async () => {
     const volume = deleted('pvc-1');
     const kept = await keptOf(volume);
-    await restoreKept(ctx, host, volume);
+    await restoreKept(ctx, host, await copyOf(volume));
     expect(await purgeKept(ctx, host, kept)).toBe(false);
     expect(node.get(`${volume.path}/rows`)).toBe('pvc-1');
   });

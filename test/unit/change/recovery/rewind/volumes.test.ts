@@ -175,7 +175,7 @@ const phasesFor = (objects: object) =>
   rewindPhases({ meta: { objects }, files: new Map() } as unknown as OpenBackup, ['cp1']);
 
 it("warns in a restore's plan about Longhorn", async () => {
-  const step = stage.stepOf(phasesFor({ 'longhorn.io/volumes': 1 }).beforeApi);
+  const step = stage.stepOf(phasesFor({ 'longhorn.io/volumes': 1 }).beforeApi[0]);
   expect((await step.explain?.(stage.ctx, stage.tools))?.slice(0, 1)).toEqual([
     { warning: expect.stringContaining('longhorn.io/docs') },
   ]);
