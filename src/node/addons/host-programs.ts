@@ -12,16 +12,18 @@ export const LIBRARY_DIRS: readonly HostDirectory[] = [
   { name: 'lib64', path: '/usr/lib64', mountPath: '/lib64' },
 ];
 
-export const NFT_DIRS: readonly HostDirectory[] = [
-  { name: 'sbin', path: '/usr/sbin', mountPath: '/usr/sbin' },
-  ...LIBRARY_DIRS,
-];
+const SBIN: HostDirectory = { name: 'sbin', path: '/usr/sbin', mountPath: '/usr/sbin' };
+/** Hides the image's own C library, which a loader that searches /usr/lib first would take. */
+const USR_LIB: HostDirectory = { name: 'usr-lib', path: '/usr/lib', mountPath: '/usr/lib' };
 
-/** Debian's iptables is a link to one of two programs, which load extensions from their own directory. */
+export const NFT_DIRS: readonly HostDirectory[] = [SBIN, ...LIBRARY_DIRS, USR_LIB];
+
+/** Debian's iptables is a link to one of two programs. */
 export const NFT_AND_IPTABLES_DIRS: readonly HostDirectory[] = [
-  ...NFT_DIRS,
+  SBIN,
+  ...LIBRARY_DIRS,
   { name: 'alternatives', path: '/etc/alternatives', mountPath: '/etc/alternatives' },
-  { name: 'usr-lib', path: '/usr/lib', mountPath: '/usr/lib' },
+  USR_LIB,
 ];
 
 export function programMounts(directories: readonly HostDirectory[]): readonly object[] {

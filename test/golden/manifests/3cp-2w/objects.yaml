@@ -688,6 +688,9 @@ spec:
             - mountPath: /lib64
               name: lib64
               readOnly: true
+            - mountPath: /usr/lib
+              name: usr-lib
+              readOnly: true
       hostNetwork: true
       nodeSelector:
         kubernetes.io/os: linux
@@ -712,6 +715,9 @@ spec:
         - hostPath:
             path: /usr/lib64
           name: lib64
+        - hostPath:
+            path: /usr/lib
+          name: usr-lib
   updateStrategy:
     type: RollingUpdate
 ---
