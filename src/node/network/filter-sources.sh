@@ -2,18 +2,10 @@
 # Puts a tc filter in front of Cilium on every interface that leads out of the cluster. The filter drops packets for
 # pods and ClusterIPs unless networking.allowedSources or the cluster has their source.
 # Argument: attach, detach, or missing, which prints the interfaces that lack the filter.
+. lib/inner-interfaces.sh
 PATH=$PATH:/usr/sbin:/sbin
 # Until its agent has the new settings, Cilium's filter has the same priority, and handle 1.
 FILTER='ingress pref 1 protocol all handle 2 bpf'
-
-is_inner() {
-  set -f
-  for pattern in $INNER_INTERFACES; do
-    # shellcheck disable=SC2254 # a pattern
-    case $1 in $pattern) return 0 ;; esac
-  done
-  return 1
-}
 
 status=0
 for path in /sys/class/net/*; do

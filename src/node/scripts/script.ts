@@ -27,6 +27,7 @@ import foreign from './lib/foreign.sh';
 import hardwareReport from './lib/hardware-report.sh';
 import hostFacts from './lib/host-facts.sh';
 import hostSettings from './lib/host-settings.sh';
+import innerInterfaces from './lib/inner-interfaces.sh';
 import jobLock from './lib/job-lock.sh';
 import jobRecord from './lib/job-record.sh';
 import keptVolumes from './lib/kept-volumes.sh';
@@ -100,6 +101,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'hardware-report': hardwareReport,
   'host-facts': hostFacts,
   'host-settings': hostSettings,
+  'inner-interfaces': innerInterfaces,
   'job-lock': jobLock,
   'job-record': jobRecord,
   'kept-volumes': keptVolumes,

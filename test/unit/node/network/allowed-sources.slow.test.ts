@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
 import { shellQuote } from '../../../../src/core/text.ts';
 import { firewall } from '../../../../src/node/network/network.ts';
-import { filterScript } from '../../../../src/node/network/source-filter.ts';
+import { filterScript, watchFilterScript } from '../../../../src/node/network/source-filter.ts';
 import { sourceEnforcerOf } from '../../../../src/spec/network/allowed-sources.ts';
 import type { ClusterSpec, Networking } from '../../../../src/spec/types.ts';
 import { hasProgram } from '../../../helpers/machines/programs.ts';
@@ -134,5 +134,40 @@ describe.runIf(canRun).concurrent('pods and ClusterIPs', () => {
     const steps = [missing(spec), load(spec), missing(spec), missing(changed), filter(spec, 'detach'), missing(spec)];
     const { stdout } = await inNetwork(`${cilium}${steps.join('')}tc filter show dev eth0 ingress | grep -c bytecode`);
     expect(stdout.split('\n')).toEqual(['[eth0]', '[]', '[eth0]', '[eth0]', '1']);
+  });
+});
+
+describe.runIf(canRun).concurrent('a filter that is deleted', () => {
+  const spec = specWith(WITHOUT_PROXY);
+  /** /run/runs gets a line for each run of the filter's script. */
+  const WATCH = `printf %s ${shellQuote(filterScript(spec))} > /run/script
+echo 'sh /run/script "$@"; echo >> /run/runs' > /run/filter; chmod +x /run/filter; : > /run/runs
+await() { until [ -z "$(sh /run/script missing)" ]; do sleep 0.05; done; }
+sh -c ${shellQuote(watchFilterScript())} watch /run/filter 2>/dev/null &
+await
+`;
+
+  it.each([
+    ['by its handle, as Cilium does', 'tc filter delete dev eth0 ingress pref 1 protocol all handle 2 bpf'],
+    ['with all filters', 'tc filter delete dev eth0 ingress'],
+    ['with its qdisc', 'tc qdisc delete dev eth0 clsact'],
+  ])('returns each time: %s', (_, deletion) =>
+    expectReached(WATCH + `${deletion}; await\n`.repeat(3), ALWAYS, STRANGER),
+  );
+
+  it('returns to a renamed interface, with the latest sources', async () => {
+    const changed = filterScript(specWith({ ...WITHOUT_PROXY, allowedSources: [] }));
+    const { exitCode } = await inNetwork(`ip link add name eth1 type bridge
+${WATCH}ip link set eth1 name ens5
+printf %s ${shellQuote(changed)} > /run/new; mv /run/new /run/script; tc qdisc delete dev ens5 clsact; await`);
+    expect(exitCode).toBe(0);
+  });
+
+  it("is attached neither for its own changes nor for those of pods' interfaces", async () => {
+    const ofPod = 'tc qdisc add dev veth0 clsact; tc qdisc delete dev veth0 clsact\n';
+    const settle = 'until runs=$(wc -l < /run/runs); sleep 2; [ $runs = $(wc -l < /run/runs) ]; do :; done\n';
+    const { stdout } = await inNetwork(`${WATCH}${settle}: > /run/runs\n${ofPod.repeat(20)}${settle}echo $runs`);
+    // On a slow host, the start of the watch can still run the script.
+    expect(Number(stdout || Number.NaN)).toBeLessThan(3);
   });
 });
