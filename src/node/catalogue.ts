@@ -5,6 +5,7 @@ import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { volumeExpiry } from './addons/local-path/volume-expiry.ts';
 import { exporter } from './addons/monitoring/node-exporter.ts';
 import { type Component, driftOf, runsThere, unitPath } from './component.ts';
+import { appArmorProfile } from './containerd/apparmor.ts';
 import { containerd } from './containerd/containerd.ts';
 import { registries } from './containerd/registries.ts';
 import { csrApproval } from './control-plane/approval.ts';
@@ -53,6 +54,7 @@ export const CATALOGUE: readonly Component[] = [
   registries,
   etcdFiles,
   stopTimeouts,
+  appArmorProfile,
   containerd,
   containerShutdown,
   csrApproval,

@@ -157,6 +157,7 @@ export const REHEARSAL_DIR = '/var/lib/quorate/rehearsal';
 export const IPAM_DIR = '/run/cni-ipam-state';
 
 export const FILTER_SOURCES_PATH = `${SCRIPTS_DIR}/filter-sources`;
+export const APPARMOR_SCRIPT_PATH = `${SCRIPTS_DIR}/apparmor-profile`;
 
 /** local-path-provisioner's default. */
 export const LOCAL_VOLUMES_DIR = '/opt/local-path-provisioner';

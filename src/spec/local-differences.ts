@@ -39,6 +39,11 @@ export const LOCAL_DIFFERENCES = {
     ssh: 'quorate sets the OOM policy of sshd',
     reason: 'quorate enters a container directly',
   },
+  apparmor: {
+    local: 'pods have no AppArmor profile',
+    ssh: "quorate replaces containerd's AppArmor profile on kernels that stack profiles",
+    reason: "containers share this host's kernel, and cannot load profiles",
+  },
   checks: {
     local: '`quorate doctor` checks CPU, memory, disk and kernel once, on this host',
     ssh: 'it checks them on every host',

@@ -164,6 +164,8 @@ drop_rules KUBE-
 for link in cni0 flannel.1 flannel-v6.1; do ip link delete "$link" 2>/dev/null; done
 drop_flannel_address
 remove_cilium || refuse
+# Only now: without its profile, a container that still runs would be unconfined.
+[ ! -x "$APPARMOR_SCRIPT_PATH" ] || "$APPARMOR_SCRIPT_PATH" unload
 restore_originals
 # shellcheck disable=SC2181 # a condition would switch off its `set -e`
 [ $? = 0 ] || exit 1

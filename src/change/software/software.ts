@@ -11,6 +11,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { volumeExpiry } from '../../node/addons/local-path/volume-expiry.ts';
 import { pathsOf } from '../../node/catalogue.ts';
 import { runsThere } from '../../node/component.ts';
+import { appArmorProfile } from '../../node/containerd/apparmor.ts';
 import { containerd } from '../../node/containerd/containerd.ts';
 import { etcdFiles } from '../../node/control-plane/etcd-files.ts';
 import { BINARIES_STAMP, damagedBinaries, isUnitUnread, type MachineFacts } from '../../node/facts/facts.ts';
@@ -55,10 +56,11 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
       ? [
           ...networkSteps(input),
           ...componentSteps(input, [etcdFiles]),
+          ...componentSteps(input, [appArmorProfile]),
           ...componentSteps(input, SHUTDOWN, { id: 'shutdown', what: 'shutdown settings' }),
           ...volumeExpirySteps(input),
         ]
-      : runtimeSteps(input, [...NETWORK, etcdFiles, containerd, ...SHUTDOWN, volumeExpiry], {
+      : runtimeSteps(input, [...NETWORK, etcdFiles, appArmorProfile, containerd, ...SHUTDOWN, volumeExpiry], {
           id: 'runtime',
           what: 'network and containerd configuration',
         })),

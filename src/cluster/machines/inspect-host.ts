@@ -50,8 +50,6 @@ export interface HostInspection {
   readonly dmi?: Readonly<Record<string, string>>;
   /** Interfaces that are hardware, or a hypervisor's. */
   readonly adapters?: readonly string[];
-  /** AppArmor stacks `unconfined` onto the profile that an unprivileged process changes to. */
-  readonly stacksAppArmor?: true;
 }
 
 /** The environment in which facts.sh runs look.pl. */
@@ -87,7 +85,6 @@ export function parseInspection(text: string): HostInspection | undefined {
   return {
     ...(unlistedModules.length === 0 ? {} : { unlistedModules }),
     ...(vmxnet3.length === 0 ? {} : { vmxnet3 }),
-    ...(of('apparmor-stacking').length === 0 ? {} : { stacksAppArmor: true }),
     ...(of('dmi').length === 0 ? {} : { dmi: Object.fromEntries(of('dmi')), adapters: of('adapter').flat() }),
     ...(tunnels.length === 0 ? {} : { tunnels }),
     nameServers: Object.fromEntries(of('resolver').map(([path = '', ...servers]) => [path, servers])),

@@ -53,7 +53,6 @@ for my $field ('bios_version', 'chassis_asset_tag', 'product_name', 'sys_vendor'
   say_fields('dmi', $field, $_) for map { /(\S.*?)\s*$/ } lines("/sys/class/dmi/id/$field");
 }
 say_fields('adapter', $_) for map { m{([^/]+)/device$} } glob '/sys/class/net/*/device';
-say_fields('apparmor-stacking') if grep { /^1/ } lines('/proc/sys/kernel/apparmor_restrict_unprivileged_unconfined');
 
 say_fields('missing', "$_, which Cilium needs") for $try_bpf ? map { /(.+)/ } output_of($try_bpf) : ();
 

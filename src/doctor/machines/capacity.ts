@@ -179,7 +179,7 @@ export const machineSystemCheck = eachHost(
   },
 );
 
-export function isKernelBefore(kernel: string, version: readonly [number, number]): boolean {
+function isKernelBefore(kernel: string, version: readonly [number, number]): boolean {
   const [major = 0, minor = 0] = kernel.split('.').map(Number.parseFloat);
   if (!Number.isFinite(major) || major === 0) return false;
   return major < version[0] || (major === version[0] && minor < version[1]);

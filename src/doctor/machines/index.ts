@@ -13,7 +13,7 @@ import {
 import { machineCgroupCheck } from './cgroups.ts';
 import { dnsServerCheck } from './dns.ts';
 import { addressCheck, foreignClusterCheck, identityCheck } from './identity.ts';
-import { appArmorCheck, vmxnet3Check } from './known-issues.ts';
+import { vmxnet3Check } from './known-issues.ts';
 import { manifestsCheck } from './manifests.ts';
 import { forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
 import { nativeRoutingCheck, serviceAddressesCheck, virtualIpNetworkCheck } from './on-link.ts';
@@ -44,7 +44,6 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   foreignClusterCheck,
   machineSystemCheck,
   machineCgroupCheck,
-  appArmorCheck,
   machineCpuCheck,
   machineMemoryCheck,
   machineDiskCheck,

@@ -1,24 +1,7 @@
 // Platforms with faults that upstream's users report. Not every such host has the fault, so these are warnings.
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { eachHost, isKernelBefore } from './capacity.ts';
+import { eachHost } from './capacity.ts';
 import { type MachineCheck, reachableMachines } from './types.ts';
-
-/** The first kernel with reports: https://github.com/containerd/containerd/issues/12886 */
-const STACKING_KERNEL = [6, 17] as const;
-
-export const appArmorCheck: MachineCheck = eachHost(
-  'machine-apparmor',
-  "no node stacks containerd's AppArmor profile",
-  ({ machine, facts, inspection }) => {
-    if (!isNode(machine) || !inspection?.stacksAppArmor || isKernelBefore(facts.kernel, STACKING_KERNEL))
-      return undefined;
-    return {
-      state: 'warning',
-      what: 'stacks AppArmor profiles: programs in kubectl exec and exec probes may be denied signals, and crash',
-      fix: 'choose a workaround in docs/troubleshooting/README.md#apparmor-denies-signals',
-    };
-  },
-);
 
 export const hasTunnels = ({ networking: { cni, cilium } }: ClusterSpec): boolean =>
   cni !== 'none' && cilium?.routing !== 'native';

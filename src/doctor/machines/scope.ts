@@ -34,7 +34,6 @@ const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
   ],
   'machine-system': [hosts],
   'machine-cgroups': [hosts, nodes],
-  'machine-apparmor': [hosts, nodes],
   'machine-vmxnet3': [(_seen, spec) => !hasTunnels(spec) && 'quorate manages no tunnels', hosts, nodes],
   'machine-cpu': [hosts],
   'machine-memory': [hosts],

@@ -42,7 +42,6 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
   'machine-service-addresses': [networks],
   'machine-native-routing': [networks],
   'machine-system': [inspected, kernel, modules],
-  'machine-apparmor': [inspected],
   'machine-vmxnet3': [inspected],
   'machine-disk': [({ facts }) => facts.disks.length === 0 && 'no file system was measured'],
   'machine-disk-latency': [({ inspection }) => inspection?.disk === undefined && 'the disk was not measured'],

@@ -19,12 +19,6 @@ describe('a host with a known issue', () => {
     return found.map(({ evidence }) => evidence).join('\n');
   }
 
-  it('is named if AppArmor stacks profiles on Linux 6.17 or newer', () => {
-    expect(warningsFor('apparmor-stacking')).toMatch(/^w1 stacks AppArmor profiles/);
-    expect(warningsFor('apparmor-stacking', '6.8.0-60-generic')).toBe('');
-    expect(warningsFor('')).toBe('');
-  });
-
   it('is named for vmxnet3, until it has another port and no offload', () => {
     expect(warningsFor('vmxnet3\tens192\ton')).toMatch(/vxlanPort.*offload on ens192/);
     expect(warningsFor('vmxnet3\tens192', undefined, 8423)).toMatch(/adapter: checksum offload on ens192/);

@@ -145,7 +145,7 @@ describe('a check of machines', () => {
       'the inspection',
       { inspection: undefined },
       {},
-      'system apparmor disk-latency ports reachability forwarding vmxnet3 clients name-servers outside',
+      'system disk-latency ports reachability forwarding vmxnet3 clients name-servers outside',
     ],
     ['the speed of the disk', { inspection: { ...inspection, disk: undefined } }, {}, 'disk-latency'],
     ['its file systems', {}, { disks: [] }, 'disk'],
