@@ -66,7 +66,7 @@ const networking = z.strictObject({
   ),
   unenforcedPolicies: fieldDocs(
     z.enum(['refuse', 'accept']).optional(),
-    'What the API does with a new NetworkPolicy while the pod network is flannel, and nothing else enforces policies. ' +
+    'What the API does with a new or changed NetworkPolicy while the pod network is flannel, and nothing else enforces policies. ' +
       'accept: it stores the policy, which isolates nothing. Default: refuse. See docs/guides/network-policies.md#with-flannel.',
     'accept',
     { neutral: 'accept', adopted: KEEP_POD_NETWORK, rke2: 'ignored' },

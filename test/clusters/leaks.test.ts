@@ -157,6 +157,13 @@ describe.each(NETWORKS)('with $title', ({ networking }) => {
     expect(await reachedByNeighbour(urls)).toEqual([]);
   });
 
+  it.runIf(networking.cilium)('the filter returns when it is deleted', async () => {
+    const { stdout: device } = await onWorker(`ip -o address show to ${WORKER} | cut -d ' ' -f 2`);
+    await run('machine', 'exec', 'w1', '--', ...`tc filter delete dev ${device.trim()} ingress pref 1`.split(' '));
+    await until('no step is left', async () => (await run('plan')).includes('nothing to change'));
+    await expectOnlyPublicAddresses();
+  });
+
   it('the same holds after a power cut', async () => {
     await run('machine', 'kill', 'w1', '--yes');
     await run('machine', 'start', 'w1');
@@ -178,13 +185,15 @@ describe.each(NETWORKS)('with $title', ({ networking }) => {
         return true;
       });
 
-    it('the API refuses a new NetworkPolicy, and an older one can be changed, deleted and restored', async () => {
+    it('the API refuses new rules, and an older policy can be applied again, deleted and restored', async () => {
       await untilRefused();
       await up({ networking: { unenforcedPolicies: 'accept' } });
       await until('the API accepts the policy', () => kubectl('apply -f -', deny));
       await up();
       await untilRefused();
-      await kubectl('apply --server-side --force-conflicts -f -', policy('default', 'deny', { podSelector: {} }));
+      const stricter = policy('default', 'deny', { podSelector: {} });
+      await expect(kubectl('apply -f -', stricter)).rejects.toThrow('flannel would ignore');
+      await kubectl('apply --server-side --force-conflicts -f -', deny);
       await run('backup', 'save');
       await kubectl('delete networkpolicy deny');
       await run('backup', 'restore', 'latest', '-n', 'default', 'networkpolicy/deny', '--yes');

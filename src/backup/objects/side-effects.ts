@@ -5,7 +5,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { parseJson, shellJoin } from '../../core/text.ts';
 import { refusesNewPolicies, UNENFORCED_POLICY_HINT } from '../../node/addons/refuse-policies.ts';
 import { controllerOf, type StoredObject, titleOf } from './catalogue.ts';
-import { noted, type PlannedObject, type Restore, warned } from './planned.ts';
+import { isWritten, noted, type PlannedObject, type Restore, warned } from './planned.ts';
 import { isToken, withAnnotations, withSpec } from './prepare.ts';
 import { contentNameOf } from './snapshots.ts';
 import { hasFinished, isTask } from './tasks.ts';
@@ -85,7 +85,7 @@ export function withStaleUids(planned: readonly PlannedObject[]): PlannedObject[
 
 /** For a backup of a cluster that enforced its NetworkPolicies. Throws POLICY_UNENFORCED. */
 export async function refuseLostIsolation({ fleet, kube }: Restore, planned: readonly PlannedObject[]): Promise<void> {
-  const policy = planned.find(({ object, action }) => object.kind === 'NetworkPolicy' && action === 'create');
+  const policy = planned.find((one) => one.object.kind === 'NetworkPolicy' && isWritten(one));
   if (policy === undefined || !refusesNewPolicies(fleet.spec) || (await hasEnforcer(kube))) return;
   const message = `${titleOf(policy.object)} was enforced when the backup was taken, and flannel would ignore it`;
   throw new QuorateError('POLICY_UNENFORCED', message, { hint: UNENFORCED_POLICY_HINT });

@@ -31,11 +31,13 @@ const OBJECTS: readonly KubeObject[] = [
           {
             apiGroups: ['networking.k8s.io'],
             apiVersions: ['v1'],
-            operations: ['CREATE'],
+            operations: ['CREATE', 'UPDATE'],
             resources: ['networkpolicies'],
           },
         ],
       },
+      // Labels and finalizers of an existing policy may change.
+      matchConditions: [{ name: 'new-rules', expression: 'oldObject == null || object.spec != oldObject.spec' }],
       validations: [
         {
           // A restore brings back a policy that existed. It checks itself that nothing enforced the policy then.
@@ -51,7 +53,7 @@ const OBJECTS: readonly KubeObject[] = [
 
 export const refusePolicies: Addon = {
   id: 'refuse-policies',
-  about: 'An admission policy that refuses new NetworkPolicies while nothing enforces them',
+  about: 'An admission policy that refuses new and changed NetworkPolicies while nothing enforces them',
   setting: 'networking.unenforcedPolicies',
   part: 'pod-network',
   objects: (spec, { hasPolicyEnforcer }) => (refusesNewPolicies(spec) && !hasPolicyEnforcer ? OBJECTS : []),

@@ -93,11 +93,12 @@ describe('a restore of a policy that was enforced', () => {
     return refuseLostIsolation({ fleet: { spec }, kube: api.kube } as never, planned as never);
   }
 
-  it('is refused where flannel would ignore it', () =>
-    expect(restore('refuse', 'create')).rejects.toMatchObject({
+  it.each(['create', 'overwrite'])('is refused where flannel would ignore it: %s', (action) =>
+    expect(restore('refuse', action)).rejects.toMatchObject({
       code: 'POLICY_UNENFORCED',
       hint: expect.stringContaining('unenforcedPolicies: accept'),
-    }));
+    }),
+  );
 
   it.each([
     [undefined, 'create'],
