@@ -83,6 +83,8 @@ export interface ObservedKube extends KubeState, RecordReading {
   readonly meshCertificates?: MeshCertificates;
   /** Something beside flannel enforces NetworkPolicies. Read only where the API would otherwise refuse them. */
   readonly hasPolicyEnforcer?: true;
+  /** Read only with Cilium. */
+  readonly hasEndedOperatorPods?: true;
   /** Objects that hold an address of the API. */
   readonly apiUsers?: readonly ApiUser[];
   /** Machines whose applications a run has not seen recover. */

@@ -131,6 +131,10 @@ describe('the guide to network policies', () => {
     await untilSeen({ [`web > ${target}`]: 'open', [`other > ${target}`]: 'TIMEOUT' });
   });
 
+  it('refuses a policy that the agents would ignore', async () => {
+    await expect(applyText(example('web-to-payments').replace('"443"', '"80-443"'))).rejects.toThrow('add endPort');
+  });
+
   it('refuses HTTP rules where Cilium has no Envoy', async ({ skip }) => {
     const envoy = ['exec', '-n', 'kube-system', 'ds/cilium', '-c', 'cilium-agent', '--', 'test', '-x'];
     const hasEnvoy = await kubectl([...envoy, '/usr/bin/cilium-envoy']).then(
@@ -138,7 +142,9 @@ describe('the guide to network policies', () => {
       () => false,
     );
     skip(hasEnvoy, 'this image has Envoy');
-    const text = example('web-to-payments').replace('dns: [{ matchPattern: "*" }]', 'http: [{ method: GET }]');
+    const text = example('web-to-payments')
+      .replace('ANY', 'TCP')
+      .replace('dns: [{ matchPattern: "*" }]', 'http: [{ method: GET }]');
     await expect(applyText(text)).rejects.toThrow('HTTP and TLS rules need Envoy');
   });
 });

@@ -32,6 +32,7 @@ import { machineOf } from '../volumes/removal.ts';
 import { explainLosses } from './addon-losses.ts';
 import { alertmanagerConfigSteps } from './alertmanager-config.ts';
 import { awaitBgpTakeover, withBgpPassword } from './bgp.ts';
+import { placeOperatorSteps } from './cilium/operator.ts';
 import { ciliumRolloutSteps } from './cilium/rollout.ts';
 import type { DnsWait } from './dns-first.ts';
 import { withDnsTrial } from './dns-trial.ts';
@@ -57,6 +58,7 @@ export function objectSteps(
   const first = stepsAfter(undefined, spec, observed, wait).flatMap(({ addon, steps }) => [
     ...(addon === monitoring ? alertmanagerConfigSteps(spec, observed) : []),
     ...surrounded(addon, steps),
+    ...(addon === networking ? placeOperatorSteps(spec, observed, addon.step.lane) : []),
     ...(addon === networking ? ciliumRolloutSteps(spec, observed, addon.step.lane) : []),
   ]);
   const later = stepsAfter('certificates', spec, observed, wait).flatMap(({ steps }) => steps);

@@ -1,4 +1,5 @@
 // Migrates one node to another pod network. Its pods are evicted or restarted; everything else keeps running.
+import { placeOperator } from '../../cluster/cilium/operator-pods.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { patchNode } from '../../cluster/nodes/nodes.ts';
 import { readNodes } from '../../cluster/observe/read-kube.ts';
@@ -84,6 +85,8 @@ async function awaitAgent(ctx: Context, tools: Toolbox, remote: Machine): Promis
   await waitFor(ctx, { condition, deadlineMs: CILIUM_START_MS, intervalMs: 1_000 }, async () => {
     const [agent] = await agentsOn(await tools.kube(ctx), remote.name);
     if (agent === undefined) return 'the agent has no pod';
+    // The drain of a cluster's only node may have evicted the operator before it had created the agent's CRDs.
+    await placeOperator(await tools.kube(ctx));
     if (!isReady(agent)) return `${podName(agent)} is not ready`;
     const { exitCode } = await remote.exec(ctx, ['test', '-e', CILIUM_CONFLIST_PATH], { allowFailure: true });
     return exitCode === 0 ? true : 'the agent has not written its CNI configuration';

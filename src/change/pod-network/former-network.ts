@@ -6,7 +6,7 @@ import { withoutPreviousNetwork } from '../../cluster/network/former-network.ts'
 import type { Observed } from '../../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import { count } from '../../core/terminal/format.ts';
-import { refuseHttpRules } from '../../node/addons/cilium/refuse-http.ts';
+import { refuseHttpRules } from '../../node/addons/cilium/refusals/admission.ts';
 import { podNetworkObjects } from '../../node/addons/cni.ts';
 import { pathsOf } from '../../node/catalogue.ts';
 import { recordAfterChange } from '../../node/cluster-record.ts';

@@ -7,6 +7,7 @@ import { CATALOGUE } from '../../node/catalogue.ts';
 import { filesOf } from '../../node/component.ts';
 import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/kubelet/node-labels.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import { endedOperatorPodSteps } from '../addons/cilium/operator.ts';
 import { retireObjectSteps } from '../addons/cluster-objects.ts';
 import { plainSnapshotSteps } from '../backups/plain-snapshots.ts';
 import { lacksWrittenCopy } from '../files/managed-files.ts';
@@ -37,6 +38,7 @@ export const finishChange: Phase = {
       }),
       ...plainSnapshotSteps(spec, observed),
       ...retireObjectSteps(spec, observed),
+      ...endedOperatorPodSteps(observed),
       ...recordSteps(spec, observed, before),
     ];
   },

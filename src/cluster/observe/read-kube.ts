@@ -7,6 +7,7 @@ import { readApiUsers } from '../addons/api-users.ts';
 import { misplacedServices } from '../addons/fixed-addresses.ts';
 import { readWorkloads } from '../addons/workloads.ts';
 import { readMeshCertificates } from '../cilium/mesh/ca.ts';
+import { hasEndedOperatorPods } from '../cilium/operator-pods.ts';
 import { fenceWatcherIn } from '../fencing/fence-watcher.ts';
 import { digestsOf, listAddons } from '../kube/addons.ts';
 import type { KubernetesObject, V1Node, V1Pod } from '../kube/api-types.ts';
@@ -31,17 +32,19 @@ export function observedAddons({ addons }: ObservedKube): readonly KubernetesObj
 
 /** Reads everything of ObservedKube. Throws API_UNREACHABLE or KUBE_FAILED. */
 export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<ObservedKube> {
-  const [state, addons, config, recorded, apiUsers, awaited, spread, meshCertificates, isEnforced] = await Promise.all([
-    readKubeState(kube, spec),
-    listAddons(kube),
-    readConfigMap(kube, 'kubeadm-config'),
-    readConfigMap(kube, RECORD_NAME),
-    readApiUsers(kube),
-    readConfigMap(kube, AWAITED_MAP),
-    readConfigMap(kube, SPREAD_MAP),
-    spec && meshOf(spec) && readMeshCertificates(kube),
-    spec && refusesNewPolicies(spec) && hasEnforcer(kube),
-  ]);
+  const [state, addons, config, recorded, apiUsers, awaited, spread, meshCertificates, isEnforced, hasEnded] =
+    await Promise.all([
+      readKubeState(kube, spec),
+      listAddons(kube),
+      readConfigMap(kube, 'kubeadm-config'),
+      readConfigMap(kube, RECORD_NAME),
+      readApiUsers(kube),
+      readConfigMap(kube, AWAITED_MAP),
+      readConfigMap(kube, SPREAD_MAP),
+      spec && meshOf(spec) && readMeshCertificates(kube),
+      spec && refusesNewPolicies(spec) && hasEnforcer(kube),
+      spec?.networking.cni === 'cilium' && hasEndedOperatorPods(kube),
+    ]);
   const misplaced = spec === undefined ? [] : misplacedServices(spec, addons);
   const clusterConfiguration = config?.ClusterConfiguration;
   // Without its digest, a misplaced Service is applied again.
@@ -53,6 +56,7 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
     ...(misplaced.length === 0 ? {} : { misplaced }),
     ...(meshCertificates && { meshCertificates }),
     ...(isEnforced && { hasPolicyEnforcer: true }),
+    ...(hasEnded && { hasEndedOperatorPods: true }),
     ...(apiUsers.length === 0 ? {} : { apiUsers }),
     ...(awaited === undefined ? {} : { awaited: Object.keys(awaited) }),
     ...(spread === undefined ? {} : { hasSpreadRecord: true }),

@@ -9,7 +9,7 @@ import { awsObjects } from './aws/index.ts';
 import { bootstrapObjects } from './bootstrap.ts';
 import { DRILL_NAMESPACE, defaultDenyPolicy, deniesByDefault } from './cilium/default-deny.ts';
 import { clusterMesh } from './cilium/mesh.ts';
-import { refuseHttpRules } from './cilium/refuse-http.ts';
+import { refuseHttpRules } from './cilium/refusals/admission.ts';
 import { podNetworkOf } from './cni.ts';
 import { corednsObjects, NODE_DNS } from './coredns.ts';
 import { FLANNEL_STANDBY } from './flannel/standby.ts';

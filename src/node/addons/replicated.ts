@@ -50,14 +50,17 @@ export function spreadOverRoles(labels: Readonly<Record<string, string>>): Recor
   return deepMerge(spreadReplicas(labels), { affinity: { podAntiAffinity } });
 }
 
-export function addonTolerations({ cloud }: Pick<ClusterSpec, 'cloud'>): readonly object[] {
+export function addonTolerations(
+  { cloud }: Pick<ClusterSpec, 'cloud'>,
+  onLostNode: readonly object[] = LOST_NODE_TOLERATIONS,
+): readonly object[] {
   const key = 'node.cloudprovider.kubernetes.io/uninitialized';
   return [
     // The cloud controller manager needs DNS before it can remove this taint.
     ...(cloud?.provider === 'external' ? [{ key, operator: 'Exists', effect: 'NoSchedule' }] : []),
     { key: 'CriticalAddonsOnly', operator: 'Exists' },
     { key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' },
-    ...LOST_NODE_TOLERATIONS,
+    ...onLostNode,
   ];
 }
 

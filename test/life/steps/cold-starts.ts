@@ -4,6 +4,7 @@ import type { PowerReport } from '../../../src/cli/commands/machine/power.ts';
 import { expectHealthy } from '../../support/checks/health.ts';
 import { CONTROL_PLANES, json } from '../../support/cli.ts';
 import { rack } from '../../support/hosts/site.ts';
+import { kubectl } from '../../support/kubectl.ts';
 import { until } from '../../support/wait.ts';
 import { expectCleanShutdown } from '../applications/postgres.ts';
 import { print, type Step, type StepContext, secondsSince } from '../step.ts';
@@ -31,6 +32,8 @@ export const shutdown: Step = {
     expect.soft(JSON.stringify(report)).not.toContain('the remaining applications');
     await startAll(context);
     await expectCleanShutdown(stopMs);
+    const failed = ['-l', 'name=cilium-operator', '--field-selector', 'status.phase=Failed', '-o', 'name'];
+    expect.soft(await kubectl(['get', 'pods', '-n', 'kube-system', ...failed]), 'failed operator pods').toBe('');
   },
 };
 

@@ -7,13 +7,14 @@ import { hasCode, messageOf, QuorateError } from '../../../core/errors.ts';
 import { waitFor } from '../../../core/time/wait.ts';
 import { CONFIG_NAME } from '../../../node/addons/cilium/config.ts';
 import { ciliumObjects } from '../../../node/addons/cilium/index.ts';
+import { OPERATOR } from '../../../node/addons/cilium/operator.ts';
 import { DEFAULTS } from '../../../spec/defaults.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Step, StepDetail } from '../../plan/step.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 
 const AGENTS: Workload = { kind: 'DaemonSet', namespace: 'kube-system', name: 'cilium' };
-const OPERATOR: Workload = { kind: 'Deployment', namespace: 'kube-system', name: 'cilium-operator' };
+const OPERATORS: Workload = { kind: 'Deployment', ...OPERATOR };
 /** For each pod. An agent compiles its BPF programs when it starts. */
 const POD_DEADLINE_MS = 300_000;
 const HINT =
@@ -39,7 +40,7 @@ export function ciliumRolloutSteps(spec: ClusterSpec, { kube }: Observed, lane: 
       run: async (ctx, tools) =>
         down.length > 0
           ? ctx.emit('warning', { text: stalled, isLeftUndone: true })
-          : awaitRollouts(ctx, tools, [AGENTS, OPERATOR], HINT),
+          : awaitRollouts(ctx, tools, [AGENTS, OPERATORS], HINT),
     },
   ];
 }

@@ -1,5 +1,6 @@
 // Stops the applications of all nodes while storage and network still run. A kubelet orders only its own node's pods.
 
+import { isOperatorPod } from '../../../cluster/cilium/operator-pods.ts';
 import type { V1Pod } from '../../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { readNodes } from '../../../cluster/observe/read-kube.ts';
@@ -39,6 +40,9 @@ export async function stopApplications(ctx: Context, kube: KubeClient, fleet: Fl
   const ready = new Set(nodes.filter((node) => node.ready).map(({ name }) => name));
   const isOnReadyNode = ({ spec }: V1Pod): boolean => ready.has(spec?.nodeName ?? '');
   const pods = applicationPods(items).filter(isOnReadyNode);
+  // The kubelet would leave these pods Failed. No agent needs the operator to stop or to start.
+  const operators = fleet.spec.networking.cni === 'cilium' ? items.filter(isOperatorPod).filter(isOnReadyNode) : [];
+  await mapLimit(operators, PARALLEL, (pod) => terminate(ctx, kube, pod));
   ctx.emit('note', { text: `stopping ${count(pods.length, 'application pod')}` });
   const webhooks = await readWebhookServers(kube, items).catch((error: unknown): readonly V1Pod[] => {
     if (!hasCode(error, 'KUBE_FAILED')) throw error;

@@ -1,6 +1,7 @@
 // `quorate machine stop`: shuts down some machines, or the whole cluster (docs/guides/shutdown.md).
 
 import { healthyMachines, runBackupUnit } from '../../../backup-archive/run-unit.ts';
+import { deleteEndedOperatorPods } from '../../../cluster/cilium/operator-pods.ts';
 import { refuseSplit } from '../../../cluster/etcd/split.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
@@ -29,6 +30,7 @@ import { runStage } from './time-budget.ts';
 /** Of the time that is left when the stage begins. */
 const SHARES = { check: 0.05, backup: 0.2, copy: 0.15, applications: 0.5, machines: 0.5, lastMachines: 0.9 } as const;
 const CHECK_DEADLINE_MS = 30_000;
+const CLEANUP_DEADLINE_MS = 10_000;
 
 export interface StopOptions {
   /** Throws to decline. */
@@ -81,7 +83,9 @@ export async function stopMachines(
   const report = await withOperatorLock(ctx, fleet, observed, run, async (alone) => {
     if (isWhole) return stopCluster(alone, shutdown);
     await leaveBalancer(alone, fleet, observed, names);
-    return powerOffInOrder(alone, shutdown);
+    const stopped = await powerOffInOrder(alone, shutdown);
+    await cleanUpOperator(alone, shutdown);
+    return stopped;
   });
   return { ...report, startBefore: firstExpiry(shutdown) };
 }
@@ -108,6 +112,15 @@ async function checkConsequences(ctx: Context, { fleet, endMs }: Shutdown): Prom
     const text = `webhooks that block the next start, and emptyDir data that is deleted, were not checked: ${checked.failure}`;
     ctx.emit('warning', { text });
   }
+}
+
+/** The API may have stopped with the machines. Then `up` deletes the pod that a kubelet has left Failed. */
+async function cleanUpOperator(ctx: Context, { fleet, endMs }: Shutdown): Promise<void> {
+  if (fleet.spec.networking.cni !== 'cilium') return;
+  await runStage(ctx, { endMs, share: SHARES.check }, async (stage) => {
+    const own = { ...stage, signal: AbortSignal.any([stage.signal, timeoutSignal(CLEANUP_DEADLINE_MS)]) };
+    await deleteEndedOperatorPods(await connectKube(own, fleet));
+  });
 }
 
 function describeOutage(shutdown: Shutdown): string {

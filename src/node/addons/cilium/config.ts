@@ -21,6 +21,8 @@ import { migrationSettings, tunnelSettings } from './beside-flannel.ts';
 import { meshSettings } from './mesh-clients.ts';
 
 export const CONFIG_NAME = 'cilium-config';
+/** On the pods: the digest of their settings. */
+export const CONFIG_ANNOTATION = 'quorate/config';
 /** Where agent and operator mount the ConfigMap. */
 export const CONFIG_DIR = '/tmp/cilium/config-map';
 /** Cilium's cgroup v2 mount, with the BPF programs that translate Service addresses. */
@@ -89,7 +91,7 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
 
 /** The pods read their settings only when they start, so a change has to roll the pods. */
 export function configChecksumAnnotation(spec: ClusterSpec): { readonly annotations: Record<string, string> } {
-  return { annotations: { 'quorate/config': sha256(toYaml(ciliumConfig(spec))) } };
+  return { annotations: { [CONFIG_ANNOTATION]: sha256(toYaml(ciliumConfig(spec))) } };
 }
 
 /** For agent and operator. */

@@ -7,6 +7,7 @@ import { agentDaemonSet } from './agent.ts';
 import { CONFIG_NAME, ciliumConfig } from './config.ts';
 import { operatorObjects } from './operator.ts';
 import { agentRbac, operatorRbac } from './rbac.ts';
+import { refuseUnloadableRules } from './refusals/admission.ts';
 
 const NAMESPACE = 'kube-system';
 
@@ -16,6 +17,7 @@ export function ciliumObjects(spec: ClusterSpec): readonly KubeObject[] {
     ...operatorRbac(NAMESPACE),
     configMap(NAMESPACE, CONFIG_NAME, ciliumConfig(spec)),
     agentDaemonSet(spec, NAMESPACE),
-    ...operatorObjects(spec, NAMESPACE),
+    ...operatorObjects(spec),
+    ...refuseUnloadableRules(ciliumConfig(spec)),
   ];
 }

@@ -5,6 +5,7 @@ import { CILIUM_OPERATOR_PROBE_PORT } from '../../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
 import {
+  addonTolerations,
   disruptionBudget,
   NO_SURGE_STRATEGY,
   NODE_FAILURE_TOLERATIONS,
@@ -14,23 +15,30 @@ import {
 import { CONFIG_DIR, CONFIG_NAME, configChecksumAnnotation, environment } from './config.ts';
 
 const NAME = 'cilium-operator';
-const LABELS = { 'io.cilium/app': 'operator', name: NAME };
 
-export function operatorObjects(spec: ClusterSpec, namespace: string): readonly KubeObject[] {
-  return [
-    {
-      apiVersion: 'apps/v1',
-      kind: 'Deployment',
-      metadata: { name: NAME, namespace, labels: LABELS },
-      spec: {
-        replicas: replicaCount(spec),
-        selector: { matchLabels: LABELS },
-        strategy: NO_SURGE_STRATEGY,
-        template: { metadata: { labels: LABELS, ...configChecksumAnnotation(spec) }, spec: podSpec(spec) },
-      },
+export const OPERATOR = { namespace: 'kube-system', name: NAME } as const;
+export const OPERATOR_LABELS = { 'io.cilium/app': 'operator', name: NAME } as const;
+
+/** For the pod that `up` binds to a node that is not Ready (cluster/cilium/operator-pods.ts). */
+const STAYS_UNTIL_READY = { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute' } as const;
+const LEAVES_WHEN_UNREACHABLE = { key: 'node.kubernetes.io/unreachable', ...NODE_FAILURE_TOLERATIONS } as const;
+
+export function operatorObjects(spec: ClusterSpec): readonly KubeObject[] {
+  return [operatorDeployment(spec), ...disruptionBudget(spec, NAME, OPERATOR_LABELS, OPERATOR.namespace)];
+}
+
+export function operatorDeployment(spec: ClusterSpec): KubeObject {
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: NAME, namespace: OPERATOR.namespace, labels: OPERATOR_LABELS },
+    spec: {
+      replicas: replicaCount(spec),
+      selector: { matchLabels: OPERATOR_LABELS },
+      strategy: NO_SURGE_STRATEGY,
+      template: { metadata: { labels: OPERATOR_LABELS, ...configChecksumAnnotation(spec) }, spec: podSpec(spec) },
     },
-    ...disruptionBudget(spec, NAME, LABELS, namespace),
-  ];
+  };
 }
 
 function podSpec(spec: ClusterSpec): object {
@@ -39,7 +47,7 @@ function podSpec(spec: ClusterSpec): object {
     timeoutSeconds: 3,
   };
   return {
-    ...spreadReplicas(LABELS),
+    ...spreadReplicas(OPERATOR_LABELS),
     containers: [
       {
         name: NAME,
@@ -61,13 +69,8 @@ function podSpec(spec: ClusterSpec): object {
     nodeSelector: { 'kubernetes.io/os': 'linux' },
     priorityClassName: 'system-cluster-critical',
     serviceAccountName: NAME,
-    tolerations: [
-      { operator: 'Exists', effect: 'NoSchedule' },
-      { key: 'CriticalAddonsOnly', operator: 'Exists' },
-      // Nodes become Ready only after the operator has created the agents' CRDs.
-      { key: 'node.kubernetes.io/not-ready', operator: 'Exists' },
-      { key: 'node.kubernetes.io/unreachable', ...NODE_FAILURE_TOLERATIONS },
-    ],
+    // No toleration for not-ready:NoSchedule: a node that shuts down has that taint, and fails every pod that it gets.
+    tolerations: addonTolerations(spec, [STAYS_UNTIL_READY, LEAVES_WHEN_UNREACHABLE]),
     volumes: [{ name: 'config', configMap: { name: CONFIG_NAME } }],
   };
 }

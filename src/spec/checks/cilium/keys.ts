@@ -59,6 +59,7 @@ export const CILIUM_KEY_NEEDS: Readonly<Record<string, string>> = {
     'enable-ingress-controller enable-gateway-api',
     'Envoy, a class, a namespace for Secrets and more RBAC rules',
   ),
+  ...needs('enable-policy-secrets-sync', 'a namespace for Secrets and more RBAC rules'),
   ...needs('enable-ipsec', 'a Secret with keys, mounted in the agents'),
   ...needs('clustermesh-config', 'a volume at that path (networking.cilium.mesh needs no such key)'),
   ...needs('mesh-auth-mutual-enabled', 'SPIRE'),

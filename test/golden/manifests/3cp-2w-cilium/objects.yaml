@@ -685,11 +685,12 @@ spec:
       priorityClassName: system-cluster-critical
       serviceAccountName: cilium-operator
       tolerations:
-        - effect: NoSchedule
-          operator: Exists
         - key: CriticalAddonsOnly
           operator: Exists
-        - key: node.kubernetes.io/not-ready
+        - effect: NoSchedule
+          key: node-role.kubernetes.io/control-plane
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
           operator: Exists
         - effect: NoExecute
           key: node.kubernetes.io/unreachable
@@ -722,3 +723,96 @@ spec:
     matchLabels:
       io.cilium/app: operator
       name: cilium-operator
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-cilium-rules
+spec:
+  failurePolicy: Fail
+  matchConditions:
+    - expression: "oldObject == null || dyn(object).?specs.orValue([]) + (has(object.spec) ? [dyn(object).spec] : []) != dyn(oldObject).?specs.orValue([]) + (has(oldObject.spec) ? [dyn(oldObject).spec] : [])"
+      name: new-rules
+  matchConstraints:
+    resourceRules:
+      - apiGroups:
+          - cilium.io
+        apiVersions:
+          - v2
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - ciliumnetworkpolicies
+          - ciliumclusterwidenetworkpolicies
+  validations:
+    - expression: "!(variables.rules.exists(rule, !(size((rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([]))) > 0)))"
+      message: "a rule needs an entry in ingress, egress, ingressDeny or egressDeny: to allow nothing, write ingress: [{}] (docs/guides/network-policies.md)"
+    - expression: "!(request.resource.resource == 'ciliumnetworkpolicies' && variables.rules.exists(rule, has(rule.nodeSelector)))"
+      message: a nodeSelector needs a CiliumClusterwideNetworkPolicy (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([])).exists(entry, (size(entry.?fromEndpoints.orValue([])) > 0 ? 1 : 0) + (size(entry.?fromCIDR.orValue([])) > 0 ? 1 : 0) + (size(entry.?fromCIDRSet.orValue([])) > 0 ? 1 : 0) + (size(entry.?fromEntities.orValue([])) > 0 ? 1 : 0) + (size(entry.?fromNodes.orValue([])) > 0 ? 1 : 0) + (size(entry.?fromGroups.orValue([])) > 0 ? 1 : 0) > 1)) || variables.rules.exists(rule, (rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, (size(entry.?toEndpoints.orValue([])) > 0 ? 1 : 0) + (size(entry.?toCIDR.orValue([])) > 0 ? 1 : 0) + (size(entry.?toCIDRSet.orValue([])) > 0 ? 1 : 0) + (size(entry.?toEntities.orValue([])) > 0 ? 1 : 0) + (size(entry.?toNodes.orValue([])) > 0 ? 1 : 0) + (size(entry.?toGroups.orValue([])) > 0 ? 1 : 0) + (size(entry.?toServices.orValue([])) > 0 ? 1 : 0) + (size(entry.?toFQDNs.orValue([])) > 0 ? 1 : 0) > 1)))"
+      message: "an entry can have only one kind of peer, such as toEndpoints or toFQDNs: write an entry for each kind (docs/guides/network-policies.md)"
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, size(entry.?icmps.orValue([])) > 0 && size(entry.?toPorts.orValue([])) > 0)))"
+      message: "an entry cannot have both icmps and toPorts: write an entry for each (docs/guides/network-policies.md)"
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?ports.orValue([]).exists(port, has(port.port) && !(port.port.matches('^(0|[1-9][0-9]{0,4})$') ? int(port.port) <= 65535 : size(port.port) <= 15 && port.port.matches('^[a-zA-Z0-9](-?[a-zA-Z0-9])*$') && port.port.matches('[a-zA-Z]')))))))"
+      message: "a port must be a number up to 65535, or a name of up to 15 characters: for a range, add endPort (docs/guides/network-policies.md)"
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?ports.orValue([]).exists(port, !(port.?protocol.orValue('ANY') in ['TCP', 'UDP', 'SCTP', 'ANY']) && has(port.port) && port.port.matches('^(0|[1-9][0-9]{0,4})$') && port.port != '0')))))"
+      message: 'only TCP, UDP and SCTP have ports: write port: "0" (docs/guides/network-policies.md)'
+    - expression: "!(variables.rules.exists(rule, rule.?ingress.orValue([]).exists(entry, entry.?toPorts.orValue([]).exists(to, size(to.?rules.?dns.orValue([])) > 0 || has(to.listener)))))"
+      message: DNS rules and listeners work only in egress (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, has(rule.nodeSelector) && size(to.?rules.?http.orValue([])) > 0))))"
+      message: a rule with a nodeSelector cannot have HTTP rules (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, size(to.?rules.?dns.orValue([])) > 0 && !(size(to.?ports.orValue([])) > 0)))))"
+      message: 'DNS rules need a port: write ports: [{ port: "53" }] (docs/guides/network-policies.md)'
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?ports.orValue([]).exists(port, has(port.endPort) && size(to.?rules.?dns.orValue([])) > 0 && has(port.port) && port.port.matches('^(0|[1-9][0-9]{0,4})$') && port.endPort > int(port.port))))))"
+      message: "DNS rules cannot have a range of ports: remove endPort (docs/guides/network-policies.md)"
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?ports.orValue([]).exists(port, port.?port.orValue('') == '0' && size((to.?rules.?http.orValue([]) + to.?rules.?dns.orValue([]))) > 0)))))"
+      message: DNS and HTTP rules need a port other than 0 (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?ports.orValue([]).exists(port, port.?protocol.orValue('ANY') != 'TCP' && size(to.?rules.?http.orValue([])) > 0)))))"
+      message: "HTTP rules need protocol: TCP (docs/guides/network-policies.md)"
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, has(to.serverNames) && !has(to.terminatingTLS) && size((to.?rules.?http.orValue([]) + to.?rules.?dns.orValue([]))) > 0))))"
+      message: serverNames need terminatingTLS if the port also has DNS or HTTP rules (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, has(to.listener) && size((to.?rules.?http.orValue([]) + to.?rules.?dns.orValue([]))) > 0))))"
+      message: a port with a listener cannot have DNS or HTTP rules (docs/guides/network-policies.md)
+    - expression: "!(!(request.resource.resource == 'ciliumnetworkpolicies') && variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?listener.?envoyConfig.?kind.orValue('') == 'CiliumEnvoyConfig'))))"
+      message: "the listener of a CiliumClusterwideNetworkPolicy needs kind: CiliumClusterwideEnvoyConfig (docs/guides/network-policies.md)"
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?rules.?http.orValue([]).exists(http, size([''.matches(http.?path.orValue('')), ''.matches(http.?method.orValue(''))]) == 0)))))"
+      message: path and method must be regular expressions (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?icmps.orValue([]).exists(icmp, icmp.?fields.orValue([]).exists(field, string(field.type).matches(field.?family.orValue('') == 'IPv6' ? '^(Redirect|Echo|RouterSelection|Timestamp|TimestampReply|Photuris)$| ' : '^(Packet|Multicast|RouterSolicitation|RouterRenumbering|Neighbor|RedirectMessage|ICMP|Inverse|Home|Mobile|Duplicate)| '))))))"
+      message: "the ICMP family has no type of this name: write the right family, or the number of the type (docs/guides/network-policies.md)"
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, (entry.?fromCIDR.orValue([]) + entry.?toCIDR.orValue([])).exists(text, !text.contains(':') && !isCIDR(text)))))"
+      message: a CIDR cannot have leading zeros (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, (entry.?fromCIDRSet.orValue([]) + entry.?toCIDRSet.orValue([])).exists(set, has(set.cidr) && (!set.cidr.contains(':') && !isCIDR(set.cidr) || set.?except.orValue([]).exists(hole, !hole.contains(':') && !isCIDR(hole) || isCIDR(set.cidr) && isCIDR(hole) && !cidr(set.cidr).containsCIDR(cidr(hole))))))))"
+      message: each network in except must lie within its cidr, and a CIDR cannot have leading zeros (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, [has(rule.nodeSelector) ? rule.nodeSelector : rule.endpointSelector].exists(selector, selector.?matchLabels.orValue({}).exists(key, format.qualifiedName().validate(key.matches('^[A-Za-z0-9]+:') ? key.split(':', 2)[1] : key).hasValue() || format.labelValue().validate(selector.matchLabels[key]).hasValue()) || selector.?matchExpressions.orValue([]).exists(term, format.qualifiedName().validate(term.key.matches('^[A-Za-z0-9]+:') ? term.key.split(':', 2)[1] : term.key).hasValue() || (term.operator in ['In', 'NotIn']) != (size(term.?values.orValue([])) > 0) || term.?values.orValue([]).exists(value, format.labelValue().validate(value).hasValue())))))"
+      message: a selector needs valid label keys and values, and has values with In and NotIn, but with no other operator (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, (entry.?fromEndpoints.orValue([]) + entry.?toEndpoints.orValue([]) + entry.?fromNodes.orValue([]) + entry.?toNodes.orValue([])).exists(selector, selector.?matchLabels.orValue({}).exists(key, format.qualifiedName().validate(key.matches('^[A-Za-z0-9]+:') ? key.split(':', 2)[1] : key).hasValue() || format.labelValue().validate(selector.matchLabels[key]).hasValue()) || selector.?matchExpressions.orValue([]).exists(term, format.qualifiedName().validate(term.key.matches('^[A-Za-z0-9]+:') ? term.key.split(':', 2)[1] : term.key).hasValue() || (term.operator in ['In', 'NotIn']) != (size(term.?values.orValue([])) > 0) || term.?values.orValue([]).exists(value, format.labelValue().validate(value).hasValue()))))))"
+      message: a selector needs valid label keys and values, and has values with In and NotIn, but with no other operator (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, (entry.?fromCIDRSet.orValue([]) + entry.?toCIDRSet.orValue([])).map(set, has(set.cidrGroupSelector), set.cidrGroupSelector).exists(selector, selector.?matchLabels.orValue({}).exists(key, format.qualifiedName().validate(key.matches('^[A-Za-z0-9]+:') ? key.split(':', 2)[1] : key).hasValue() || format.labelValue().validate(selector.matchLabels[key]).hasValue()) || selector.?matchExpressions.orValue([]).exists(term, format.qualifiedName().validate(term.key.matches('^[A-Za-z0-9]+:') ? term.key.split(':', 2)[1] : term.key).hasValue() || (term.operator in ['In', 'NotIn']) != (size(term.?values.orValue([])) > 0) || term.?values.orValue([]).exists(value, format.labelValue().validate(value).hasValue()))))))"
+      message: a selector needs valid label keys and values, and has values with In and NotIn, but with no other operator (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, has(to.terminatingTLS) || has(to.originatingTLS)))) || variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?rules.?http.orValue([]).exists(http, http.?headerMatches.orValue([]).exists(header, has(header.secret)))))))"
+      message: terminatingTLS, originatingTLS and headers from Secrets need enable-policy-secrets-sync, policy-secrets-only-from-secrets-namespace, policy-secrets-namespace in networking.cilium.extraConfig (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, has(to.listener)))))"
+      message: rules with a listener need enable-envoy-config in networking.cilium.extraConfig (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, size((entry.?fromNodes.orValue([]) + entry.?toNodes.orValue([]))) > 0)))"
+      message: fromNodes and toNodes need enable-node-selector-labels in networking.cilium.extraConfig (docs/guides/network-policies.md)
+    - expression: "!(!(request.resource.resource == 'ciliumnetworkpolicies') && variables.rules.exists(rule, has(rule.nodeSelector)))"
+      message: rules with a nodeSelector need enable-host-firewall in networking.cilium.extraConfig (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?toPorts.orValue([]).exists(to, to.?ports.orValue([]).exists(port, !has(port.port))))))"
+      message: protocols without a port need enable-extended-ip-protocols in networking.cilium.extraConfig (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, entry.?authentication.?mode.orValue('') == 'required')))"
+      message: rules that require authentication need mesh-auth-enabled in networking.cilium.extraConfig (docs/guides/network-policies.md)
+    - expression: "!(variables.rules.exists(rule, (rule.?ingress.orValue([]) + rule.?ingressDeny.orValue([]) + rule.?egress.orValue([]) + rule.?egressDeny.orValue([])).exists(entry, size((entry.?fromGroups.orValue([]) + entry.?toGroups.orValue([]))) > 0)))"
+      message: "fromGroups and toGroups need Cilium's operator for AWS, which quorate does not install: use a CiliumCIDRGroup (docs/guides/network-policies.md)"
+  variables:
+    - expression: "dyn(object).?specs.orValue([]) + (has(object.spec) ? [dyn(object).spec] : [])"
+      name: rules
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-cilium-rules
+spec:
+  policyName: quorate-cilium-rules
+  validationActions:
+    - Deny

@@ -50,6 +50,23 @@ describe('every add-on', () => {
     for (const { upstream } of objects.filter(isUpstreamPatch)) expect(required).toContainEqual(upstream);
   });
 
+  it('keeps the pods of its Deployments off nodes that shut down or are cordoned', () => {
+    type Pods = { template?: { spec?: { tolerations?: readonly { key?: string; effect?: string }[] } } };
+    for (const { metadata, spec } of addonObjects(everything, INPUT).filter(({ kind }) => kind === 'Deployment')) {
+      const admitting = ((spec as Pods).template?.spec?.tolerations ?? []).filter(
+        ({ key = '', effect }) => effect !== 'NoExecute' && /^$|\/(not-ready|unschedulable)$/.test(key),
+      );
+      expect(admitting, metadata.name).toEqual([]);
+    }
+  });
+
+  it("hides its image's libraries where it mounts the host's", () => {
+    const texts = addonObjects(plain, INPUT).map((object) => JSON.stringify(object));
+    const mounting = texts.filter((text) => text.includes('"mountPath":"/lib"'));
+    expect(mounting.join()).toContain('kube-proxy');
+    for (const text of mounting) expect(text).toMatch(/"mountPath":"\/usr(\/lib)?"/);
+  });
+
   it('is absent from an adopted cluster', () => {
     expect(addonsOf({ ...everything, adopted: { id: 'a', ca: 'b', level: 'manage' } })).toEqual([]);
   });

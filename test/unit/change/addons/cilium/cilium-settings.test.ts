@@ -44,7 +44,11 @@ function rollOut(updated: (minutes: number) => number, observed?: Seen): Promise
 describe("a change of Cilium's settings", () => {
   it('is applied, and then waited for', () => {
     const steps = (spec: ClusterSpec) => outline(spec, healthy).filter((line) => /network-objects|cilium/.test(line));
-    expect(steps(tuned)).toEqual(['form-cluster: network-objects', 'form-cluster: cilium-rollout']);
+    expect(steps(tuned)).toEqual([
+      'form-cluster: network-objects',
+      'form-cluster: cilium-operator',
+      'form-cluster: cilium-rollout',
+    ]);
     expect(steps(cluster())).toEqual([]);
   });
 

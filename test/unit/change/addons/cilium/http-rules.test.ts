@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { addonDigest, addonKey } from '../../../../../src/cluster/kube/addons.ts';
-import { refuseHttpRules } from '../../../../../src/node/addons/cilium/refuse-http.ts';
+import { refuseHttpRules } from '../../../../../src/node/addons/cilium/refusals/admission.ts';
 import { healthyCluster, type Seen } from '../../../../helpers/observed.ts';
 import { ciliumNetworking, makeSpec } from '../../../../helpers/spec/spec.ts';
 import { facing, planned, withDead, withFacts } from '../../up/scenario.ts';

@@ -12,12 +12,13 @@ import { observe } from '../../../../../src/cluster/observe/observe.ts';
 import type { Context } from '../../../../../src/core/context.ts';
 import { QuorateError } from '../../../../../src/core/errors.ts';
 import type { Machine } from '../../../../../src/machines/machine.ts';
+import { OPERATOR, OPERATOR_LABELS } from '../../../../../src/node/addons/cilium/operator.ts';
 import { type ApiAnswer, type ApiRequest, startApi } from '../../../../helpers/api/kube-server.ts';
 import { podOn } from '../../../../helpers/api/pod-on.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
 import { healthyCluster, type Seen } from '../../../../helpers/observed.ts';
 import { recordingTools } from '../../../../helpers/recording-tools.ts';
-import { makeSpec } from '../../../../helpers/spec/spec.ts';
+import { ciliumNetworking, makeSpec } from '../../../../helpers/spec/spec.ts';
 import { skipPauses } from '../../../../helpers/system/pauses.ts';
 import { withDead, withFacts } from '../../up/scenario.ts';
 
@@ -45,6 +46,7 @@ class Site {
   isBroken = false;
   ownHost = '';
   refusing = '';
+  hasCilium = false;
   #lists = 0;
 
   async stop(names: readonly string[] = ALL, confirm: StopOptions['confirm'] = async () => {}) {
@@ -61,7 +63,7 @@ class Site {
       this.log.push(`copy ${name} of ${machine}`);
       return [];
     });
-    const { fleet } = recordingTools(spec).tools;
+    const { fleet } = recordingTools(this.hasCilium ? { ...spec, networking: ciliumNetworking() } : spec).tools;
     const machine = (name: string): Machine => ({
       ...fleet.machine(name),
       exec: async (ctx, argv) => ({ ...(await fleet.machine(name).exec(ctx, argv)), ...this.#run(name, argv) }),
@@ -94,6 +96,8 @@ class Site {
       return { body: {} };
     }
     if (path.endsWith('webhookconfigurations')) return { body: { items: [] } };
+    const operator = { metadata: { ...OPERATOR, labels: OPERATOR_LABELS }, spec: { nodeName: 'w1', containers: [] } };
+    if (this.hasCilium) return { body: { items: path.endsWith('/pods') ? [operator] : [] } };
     const volumes = [{ name: 'cache', emptyDir: {} }];
     if (this.log.length === 0) return { body: { items: [podOn('w1', 'db-0', 'StatefulSet', { volumes })] } };
     const stuck = podOn('w2', 'db-1', 'StatefulSet');
@@ -215,5 +219,19 @@ describe('machine start', () => {
       machines: ['w2'],
       skipped: [{ name: 'cp1' }, { name: 'w1', reason: 'wrong password' }],
     });
+  });
+});
+
+describe("Cilium's operator", () => {
+  it('stops before the hosts of a whole cluster, once the scheduler has paused', async () => {
+    const site = Object.assign(new Site(), { hasCilium: true });
+    await site.stop();
+    expect(site.log.slice(3)).toEqual(['pause', 'delete cilium-operator', ...POWER_OFF]);
+  });
+
+  it('loses the pod that a single host has ended', async () => {
+    const site = Object.assign(new Site(), { hasCilium: true });
+    await site.stop(['w1']);
+    expect(site.log.slice(1, 3)).toEqual(['poweroff w1', 'delete cilium-operator']);
   });
 });
