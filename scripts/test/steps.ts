@@ -14,6 +14,7 @@ export const STEPS = {
     'nvidia',
     'drills',
     'power-cut-unwatched',
+    'cut-off-writer',
     'https',
     'oidc',
   ],

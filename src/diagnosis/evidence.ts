@@ -29,6 +29,7 @@ export interface Probes {
   readonly faults: readonly PathFault[];
   readonly damagedMembers: readonly string[];
   readonly volumes: readonly Situation[];
+  readonly heldPods?: readonly Finding[];
 }
 
 export type LogPart = 'journal' | 'pod';

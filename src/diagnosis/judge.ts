@@ -108,6 +108,7 @@ function milderIn(spec: ClusterSpec, evidence: Evidence, situations: readonly Si
     ...(reported ?? []),
     ...found,
     ...runChecks(CHECKS, spec, observed).filter((one) => severityOf(one) !== 'fault'),
+    ...(evidence.probes?.heldPods ?? []),
     ...kills,
   ]);
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import { mapLimit } from '../../src/core/concurrency.ts';
-import { taintHold } from '../../src/node/addons/taint-hold.ts';
+import { taintHold } from '../../src/node/addons/eviction/taint-hold.ts';
 import { controllerManagerExtraFlags } from '../../src/node/control-plane/leader-elected.ts';
 import { nodeLabels } from '../../src/node/kubelet/node-labels.ts';
 import { taintHoldSeconds } from '../../src/spec/settings/eviction.ts';

@@ -2,6 +2,7 @@
 
 import { PRODUCTION } from './production.ts';
 import { runSteps } from './run-steps.ts';
+import { cutOffWriter } from './steps/cut-off-writer.ts';
 import { drills } from './steps/drills.ts';
 import { dropIn } from './steps/drop-in.ts';
 import { hostSettings } from './steps/host-settings.ts';
@@ -20,6 +21,7 @@ runSteps('life/extras', PRODUCTION, [
   nvidia,
   drills,
   powerCutUnwatched,
+  cutOffWriter,
   https,
   oidc,
 ]);

@@ -32,7 +32,7 @@ const autoscalers = memo(({ groups }: Cluster) => {
 });
 
 /** Causes that end when the lost Node is deleted, and those that need a new node. */
-const ENDS_WITH_NODE = /^(statefulset|volume-attached|tolerates-forever|eviction-paused)$/;
+const ENDS_WITH_NODE = /^(statefulset|volume-attached|sole-writer|tolerates-forever|eviction-paused)$/;
 const NEEDS_CAPACITY = /^(insufficient-resources|placement-order|host-port|taints)$/;
 const NEEDS_EQUAL_NODE = /^(node-affinity|anti-affinity|spread|zonal-volume)$/;
 

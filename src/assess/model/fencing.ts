@@ -1,9 +1,11 @@
 // What a running fence watcher adds to the loss of nodes.
+import { OUT_OF_SERVICE } from '../../cluster/fencing/fence.ts';
 import type { Duration } from '../findings.ts';
 import { type Cluster, type Group, memo } from './cluster.ts';
 import type { Disruption } from './failures/disruption.ts';
+import { tolerationFor, UNREACHABLE } from './scheduler/selectors.ts';
 import { volumesOf } from './scheduler/volumes.ts';
-import { plus, REATTACH } from './timing.ts';
+import { plus, REATTACH, tolerationSeconds } from './timing.ts';
 
 /** Looking for signs of life, and switching off. */
 const SWITCHING: Duration = { min: 5, max: 60 };
@@ -14,6 +16,19 @@ export const FENCED = 'it needs the fence watcher, and a fence device that respo
 const hasNoOtherLoss = memo(({ nodes }: Cluster) =>
   [...nodes.values()].every(({ ready, recorded }) => ready || recorded.unschedulable),
 );
+
+/**
+ * A pod that alone may write a volume, and tolerates a lost node but no fence. quorate's admission policy leaves the
+ * default toleration behind its own.
+ */
+export const awaitsFence = memo((group: Group): boolean => {
+  const { tolerations = [], claims, uses } = group.spec;
+  if (tolerationSeconds(group) < Infinity || tolerationFor(OUT_OF_SERVICE, tolerations)) return false;
+  const isByPolicy = tolerations.some((one) => one.key === UNREACHABLE && one.tolerationSeconds !== undefined);
+  return (
+    volumesOf(group).singleWriter || (isByPolicy && (claims !== undefined || uses?.includes('inlineDisk') === true))
+  );
+});
 
 /** To follow the reason why a pod stays down. Empty unless a watcher runs, and leaves out a lost node. */
 export function uncoveredRemark({ cluster, nodes }: Disruption): string {
@@ -26,14 +41,14 @@ export function uncoveredRemark({ cluster, nodes }: Disruption): string {
  * From NotReady until the group's pod can start elsewhere, if it needs a fence and gets one. Only for a single lost
  * node: with more, the watcher may refuse, or takes them in turn.
  */
-export function fenceDelay({ cluster, kind, nodes }: Disruption, group: Group): Duration | undefined {
+export function fenceDelay({ cluster, kind, nodes }: Omit<Disruption, 'evicted'>, group: Group): Duration | undefined {
   const watcher = cluster.recording.evidence?.fenceWatcher;
   if (watcher === undefined || kind !== 'loss' || nodes.size !== 1 || !hasNoOtherLoss(cluster)) return undefined;
   const isCovered = [...nodes].every(
     ({ recorded }) => watcher.nodes.includes(recorded.name) && !recorded.unschedulable,
   );
   const { exclusive } = volumesOf(group);
-  if (!isCovered || !(exclusive || group.workload.controller === 'stateful')) return undefined;
+  if (!isCovered || !(exclusive || group.workload.controller === 'stateful' || awaitsFence(group))) return undefined;
   return plus({ min: 0, max: watcher.afterSeconds }, SWITCHING, ...(exclusive ? [REATTACH] : []));
 }
 

@@ -14,7 +14,7 @@ import {
 } from './cluster.ts';
 import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effects.ts';
 import type { Disruption } from './failures/disruption.ts';
-import { fenceDelay, fencedAfter, uncoveredRemark } from './fencing.ts';
+import { awaitsFence, fenceDelay, fencedAfter, uncoveredRemark } from './fencing.ts';
 import { ADD_CAPACITY, ADD_NODES, advice, honorTaints, leaveLostNodes, nameOf } from './fixes/remedies.ts';
 import { add, append, cached } from './maps.ts';
 import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './scheduler/placement.ts';
@@ -44,6 +44,11 @@ export interface Conditions {
 }
 
 const OUT_OF_SERVICE = 'until the Node is deleted or tainted out-of-service';
+
+function staysAttached(disruption: Disruption): Forecast {
+  const why = `its volume stays attached to the lost node ${OUT_OF_SERVICE}${uncoveredRemark(disruption)}`;
+  return staysDown('volume-attached', why);
+}
 
 function unschedulable(group: Group, filter: FailedFilter, { kind }: Disruption): Forecast {
   const { workload } = group;
@@ -226,7 +231,7 @@ export class Forecasts {
         ? staysDown('ordered', 'its StatefulSet waits for an earlier pod that is not ready')
         : undefined;
     if (
-      workload.controller === 'stateful' &&
+      (workload.controller === 'stateful' || awaitsFence(group)) &&
       isSeen(group.cluster.recording, 'nodes') &&
       volumesOf(group).affinity.length > 0
     ) {
@@ -242,6 +247,13 @@ export class Forecasts {
         `a StatefulSet does not replace a pod on a lost node ${OUT_OF_SERVICE}${uncoveredRemark(this.disruption)}`,
       );
     if (pods.some((pod) => evicted.has(pod))) return undefined;
+    if (awaitsFence(group))
+      return volumesOf(group).exclusive
+        ? staysAttached(this.disruption)
+        : staysDown(
+            'sole-writer',
+            `it alone may write its volume, so it is not replaced ${OUT_OF_SERVICE}${uncoveredRemark(this.disruption)}`,
+          );
     if (tolerationSeconds(group) === Infinity)
       return staysDown(
         'tolerates-forever',
@@ -284,10 +296,7 @@ export class Forecasts {
     if (placement.placed === 'none') return unschedulable(group, placement.filter, this.disruption);
     // The old pod stays Terminating, so the attach/detach controller's six-minute timeout never starts.
     if (this.disruption.kind === 'loss' && volumesOf(group).exclusive && !fenceDelay(this.disruption, group))
-      return staysDown(
-        'volume-attached',
-        `its volume stays attached to the lost node ${OUT_OF_SERVICE}${uncoveredRemark(this.disruption)}`,
-      );
+      return staysAttached(this.disruption);
     return placement.placed === 'maybe'
       ? UNCERTAIN[placement.uncertainty]
       : (whyUncertain(group) ?? this.noReplacement);

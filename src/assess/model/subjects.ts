@@ -12,6 +12,7 @@ import type { Forecasts } from './forecasts.ts';
 import { append, cached } from './maps.ts';
 import { setVerdict } from './members.ts';
 import { chainsOf, dependentsOf, isResolver, pauseOf } from './needs.ts';
+import { volumesOf } from './scheduler/volumes.ts';
 import { timingsOf, tolerationSeconds } from './timing.ts';
 import { webhooksByService } from './webhooks.ts';
 
@@ -89,6 +90,8 @@ function stopped(subject: Subject, group: Group, forecast: Forecast, forecasts: 
 function remarkOn(group: Group, serving: number, { placements, disruption }: Forecasts): string | false {
   if (serving > 1 && placements.byGroup.get(group)?.placed === 'some') return PARTIAL.why;
   if (fenceDelay(disruption, group)) return FENCED;
+  if (disruption.kind === 'loss' && volumesOf(group).singleWriter)
+    return 'its volume gets a second writer if the node is only cut off';
   const [own, usual] = [tolerationSeconds(group), timingsOf(group.cluster).tolerationSeconds];
   return disruption.kind === 'loss' && own > usual && `its toleration is ${own} s, not the cluster's ${usual} s`;
 }

@@ -37,6 +37,13 @@ export function trustedNow(
   return trustedSwitches(usable, records.get('trust', node.name)?.seenOnMs ?? {}, node.lastReadyMs ?? Date.now());
 }
 
+/** False if quorate does not control the machine's power. */
+export async function isStoppedByDriver(ctx: Context, { spec, provider }: Fleet, name: string): Promise<boolean> {
+  const machine = findByName(spec.machines, name);
+  if (provider === undefined || machine === undefined) return false;
+  return (await driverSwitch(provider, spec, machine).status(ctx)) !== 'on';
+}
+
 function driverSwitch(provider: MachineProvider, spec: ClusterSpec, machine: MachineSpec): PowerSwitch {
   return {
     evidence: 'driver',

@@ -3,13 +3,14 @@ import { isFenced } from '../../cluster/fencing/fence.ts';
 import type { V1Node, V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { ObservedNode } from '../../cluster/observed-kube.ts';
-import { drainActionFor, podName, podsOnNode } from '../../cluster/pods/pods.ts';
+import { drainActionFor, isOfStatefulSet, podName, podsOnNode } from '../../cluster/pods/pods.ts';
 import { claimsOf, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { INLINE_DISKS } from '../../node/addons/eviction/sole-writers.ts';
 import type { Declared } from '../plan/irreversible.ts';
 import { cutPower } from './fence-node.ts';
 import hardwareId from './hardware-id.sh';
@@ -18,14 +19,13 @@ import { readRecords } from './records.ts';
 import { machineSigns, readHeartbeat, watchLease } from './signs-of-life.ts';
 import { firstResponding } from './switching.ts';
 
-const SHARED_STORAGE = ['nfs', 'iscsi', 'fc', 'rbd', 'cephfs', 'glusterfs', 'azureFile'] as const;
+const SHARED_STORAGE = [...INLINE_DISKS, 'nfs', 'cephfs', 'glusterfs', 'azureFile'] as const;
 
 /** Whether the pod's replacement would share its name or its storage. */
 function isWriter(pod: V1Pod): boolean {
   if (drainActionFor(pod) === 'skip') return false;
-  const hasName = pod.metadata?.ownerReferences?.some(({ kind }) => kind.endsWith('StatefulSet'));
   const hasStorage = pod.spec?.volumes?.some((volume) => SHARED_STORAGE.some((type) => type in volume));
-  return Boolean(hasName || hasStorage) || claimsOf(pod).length > 0;
+  return isOfStatefulSet(pod) || Boolean(hasStorage) || claimsOf(pod).length > 0;
 }
 
 /**
@@ -34,7 +34,16 @@ function isWriter(pod: V1Pod): boolean {
  */
 export async function writersOn(kube: KubeClient, node: ObservedNode, isReplaced: boolean): Promise<readonly V1Pod[]> {
   const writers = (await podsOnNode(kube, node.name)).filter(isWriter);
-  if (isReplaced || writers.every((pod) => claimsOf(pod).length === 0)) return writers;
+  return isReplaced ? writers : withoutLocalVolumes(kube, node, writers);
+}
+
+/** Leaves out the pods with a volume on the node. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function withoutLocalVolumes(
+  kube: KubeClient,
+  node: ObservedNode,
+  writers: readonly V1Pod[],
+): Promise<readonly V1Pod[]> {
+  if (writers.every((pod) => claimsOf(pod).length === 0)) return writers;
   const local = (await readVolumes(kube)).filter((volume) => volume.path && isOnNode(volume, node.name, node));
   return writers.filter((pod) => !local.some(({ claim }) => claimsOf(pod).includes(claim)));
 }

@@ -61,6 +61,8 @@ export interface Outage {
 export interface Drain extends Pick<Partial<DrainOptions>, 'force' | 'only' | 'deadlineMs'> {
   /** The pods must go even if the node is not Ready. Otherwise they stay, because its kubelet cannot end them. */
   readonly isNeeded?: true;
+  /** Nothing stops the pods afterwards, so sole writers go too, once the machine is known to be off. */
+  readonly freesWriters?: true;
   /** The cordon is the user's, and no later run removes it. */
   readonly isUsers?: true;
 }

@@ -12,7 +12,9 @@ import { BOOTSTRAP_KUBELET_CONF_PATH, KUBELET_CONF_PATH } from '../../pki/names.
 import type { MachineSpec, Taint } from '../../spec/types.ts';
 import { taintEvictionLines } from '../applications/explain-drain.ts';
 import { awaitApplications } from '../applications/recovery.ts';
+import { writersFreed } from '../fencing/evicted-writers.ts';
 import { awaitNode, registerSteps } from '../machine/register-node.ts';
+import type { Declared } from '../plan/irreversible.ts';
 import type { Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { returnNode, takeOut } from './out-of-service.ts';
@@ -46,6 +48,7 @@ function nodeSteps(machine: MachineSpec, observed: Observed): Step[] {
             })),
             explain: async (ctx, tools) =>
               taintEvictionLines(await podsToEvict(await tools.kube(ctx), machine, node.taints)),
+            irreversible: (ctx, tools) => writersFreedByTaints(ctx, tools, machine, node.taints),
           }),
       run: (ctx, tools) => markNode(ctx, tools, machine),
     },
@@ -58,6 +61,16 @@ async function podsToEvict(
   present: ObservedNode['taints'],
 ): Promise<readonly V1Pod[]> {
   return podsEvictedByTaints(kube, machine.name, newTaints(machine, present));
+}
+
+async function writersFreedByTaints(
+  ctx: Context,
+  tools: Pick<Toolbox, 'fleet' | 'kube'>,
+  machine: MachineSpec,
+  present: ObservedNode['taints'],
+): Promise<readonly Declared[]> {
+  const taints = newTaints(machine, present).filter(({ effect }) => effect === 'NoExecute');
+  return taints.length === 0 ? [] : writersFreed(ctx, tools, machine.name, (pod) => isEvictedByTaints(pod, taints));
 }
 
 function newTaints(machine: MachineSpec, present: ObservedNode['taints']): readonly Taint[] {
@@ -83,7 +96,7 @@ async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Pro
   ctx.emit('note', { text: `${machine.name}: ${taintEvictionLines(pods).join('; ')}` });
   const taints = newTaints(machine, node.taints);
   const only = (pod: V1Pod) => isEvictedByTaints(pod, taints);
-  const outage = { machine, what: 'taint the node', drain: { only, isNeeded: true } } as const;
+  const outage = { machine, what: 'taint the node', drain: { only, isNeeded: true, freesWriters: true } } as const;
   await takeOut(ctx, tools, outage);
   await mark();
   // The taint keeps the pods away, so those that find no other node are not waited for.

@@ -9,6 +9,7 @@ import { namingEarlierBackups } from '../backups/earlier-backups.ts';
 import { shareMachineFiles } from '../backups/share-files.ts';
 import { checkCompanyCas } from '../certificates/company-cas.ts';
 import { finishEndpoint, MOVE_BEFORE_ROLL, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/phases.ts';
+import { holdWriters } from '../fencing/hold-writers.ts';
 import { JOIN_PHASES } from '../kubeadm/join/join.ts';
 import { UPGRADE_PHASES } from '../kubeadm/upgrade/upgrade.ts';
 import { retireNodeBalancers, updateNodeBalancers } from '../load-balancers/node-balancers.ts';
@@ -96,7 +97,7 @@ export const PHASES: readonly Phase[] = [
   ...ours('kubelet', stageNewBinaries),
   ...ours('control-plane', ...MOVE_BEFORE_ROLL, rollControlPlanes, ...MOVE_TO_ENDPOINT),
   ...ours('pod-network', meshCertificates),
-  ...ours('cluster-objects', formCluster),
+  ...ours('cluster-objects', holdWriters, formCluster),
   // A machine that was out of service may have had no change to make.
   repeat(returnMachines),
   returnNodes,

@@ -9,6 +9,8 @@ export const OUT_OF_SERVICE = {
   effect: 'NoExecute',
 } as const;
 
+export const UNREACHABLE = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' } as const;
+
 /** On nodes that quorate has fenced: the boot that was declared over. */
 const FENCED_BOOT_LABEL = 'quorate/fenced-boot-id';
 
@@ -21,7 +23,7 @@ export function isFenced({ taints }: ObservedNode): boolean {
 
 /** Kubernetes has missed the node's heartbeats. A kubelet that reports NotReady is reachable. */
 export function isUnreachable({ taints }: ObservedNode): boolean {
-  return taints.some(({ key }) => key === 'node.kubernetes.io/unreachable');
+  return taints.some(({ key }) => key === UNREACHABLE.key);
 }
 
 /** Undefined unless quorate has fenced the node. */

@@ -167,6 +167,8 @@ export type NoteId =
   | 'run-interrupted'
   | 'fence-check-failed'
   | 'node-down'
+  | 'pods-await-fence'
+  | 'writers-unprotected'
   | 'node-fenced';
 
 export type SituationRule = (spec: ClusterSpec, observed: Observation) => readonly Situation[];

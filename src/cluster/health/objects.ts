@@ -3,22 +3,34 @@
 import { memoizeByObject } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { addonsOf, monitoring } from '../../node/addons/catalogue.ts';
+import { soleWriters } from '../../node/addons/eviction/sole-writers.ts';
 import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/addons/monitoring/alertmanager.ts';
 import { withRecordedRules } from '../../spec/settings/eviction.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { editNotes } from '../addons/edits/notes.ts';
 import { type Condition, NOT_CHECKED, ok, unknown } from '../findings/condition.ts';
-import { failing } from '../findings/finding.ts';
+import { type Finding, failing } from '../findings/finding.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { Observation } from '../observed.ts';
 import type { ObservedKube } from '../observed-kube.ts';
 import { driftOf } from './drift.ts';
 
-/** Keys of all objects that a cluster has. Their content does not matter here. */
+/** A cluster of an earlier release is healthy without this policy, so its absence is a risk and no fault. */
+const writerKeys = memoizeByObject((spec: ClusterSpec) =>
+  addonsOf(spec).includes(soleWriters) ? soleWriters.objects(spec, { caCertificate: '' }).map(addonKey) : [],
+);
+
+function unprotectedWriters(spec: ClusterSpec, { kube }: Observation): readonly Finding[] {
+  if (!isPresent(kube) || kube.record === undefined || writerKeys(spec).every((key) => key in kube.addons)) return [];
+  const title = 'a volume can get a second writer when a node is lost: the admission policy against that is missing';
+  return [{ id: 'writers-unprotected', severity: 'risk', title, command: 'quorate up', more: 'docs/guides/fence.md' }];
+}
+
+/** Keys of all other objects that a cluster has. Their content does not matter here. */
 const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
   [
-    ...addonObjects(spec, { caCertificate: '' }),
+    ...addonObjects(spec, { caCertificate: '' }).filter((object) => !writerKeys(spec).includes(addonKey(object))),
     ...(addonsOf(spec).includes(monitoring) ? [alertmanagerSecret('')] : []),
   ].map(addonKey),
 );
@@ -73,8 +85,12 @@ export const objectsPresent: Condition = {
           does: 'creates them again',
         },
       ]),
+      ...unprotectedWriters(spec, observed),
       ...editNotes(observed),
     ];
   },
-  summarize: (spec, { kube }) => (isPresent(kube) ? ok(`${wantedKeys(spec).length} objects`) : unknown(NOT_CHECKED)),
+  summarize: (spec, { kube }) =>
+    isPresent(kube)
+      ? ok(`${wantedKeys(spec).length + writerKeys(spec).filter((key) => key in kube.addons).length} objects`)
+      : unknown(NOT_CHECKED),
 };

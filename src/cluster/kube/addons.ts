@@ -5,7 +5,7 @@ import { ADDONS } from '../../node/addons/catalogue.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { KubernetesObject } from './api-types.ts';
 import type { KubeClient } from './client.ts';
-import { listKind } from './objects.ts';
+import { listKind, resourceOf } from './objects.ts';
 import { METADATA_ONLY } from './resources.ts';
 
 /** Kubernetes' recommended label for "who manages this object". */
@@ -17,12 +17,13 @@ export const MANAGED_SELECTOR = 'app.kubernetes.io/managed-by=quorate';
 export const DIGEST_ANNOTATION = 'quorate/digest';
 
 const CUSTOM_KINDS: readonly Kind[] = ADDONS.flatMap(({ customKinds = [] }) => customKinds);
-const OTHER_KINDS = new Map(
-  [...COMMON_KINDS, ...ADDONS.flatMap(({ kinds = [] }) => kinds)].map((one) => [one[1], one]),
+const VERSIONED_KINDS: readonly Kind[] = [...COMMON_KINDS, ...ADDONS.flatMap(({ kinds = [] }) => kinds)];
+const OTHER_KINDS: readonly Kind[] = VERSIONED_KINDS.filter(
+  (one, index) => VERSIONED_KINDS.findIndex(([, kind]) => kind === one[1]) === index,
 );
 
 /** Every kind that an add-on may have. */
-export const ADDON_KINDS: readonly Kind[] = [...OTHER_KINDS.values(), ...CUSTOM_KINDS];
+export const ADDON_KINDS: readonly Kind[] = [...OTHER_KINDS, ...CUSTOM_KINDS];
 
 /** `kind/namespace/name`; the namespace is empty for cluster-wide kinds. */
 export function addonKey(object: Pick<KubernetesObject, 'kind' | 'metadata'>): string {
@@ -66,7 +67,7 @@ export function digestsOf(objects: readonly KubernetesObject[]): Record<string, 
 
 export async function listAddons(kube: KubeClient): Promise<readonly KubernetesObject[]> {
   const list = async (kinds: readonly Kind[]) =>
-    (await Promise.all(kinds.map((kind) => listKind(kube, kind, MANAGED_SELECTOR)))).flat();
+    (await Promise.all(kinds.map(async (kind) => listKind(kube, await asServed(kube, kind), MANAGED_SELECTOR)))).flat();
   const listCustom = async () => {
     // The schemas of Gateway API have a megabyte.
     const definitions = await listKind(kube, KINDS.definition, MANAGED_SELECTOR, METADATA_ONLY);
@@ -76,9 +77,15 @@ export async function listAddons(kube: KubeClient): Promise<readonly KubernetesO
   };
   const [custom, others] = await Promise.all([
     listCustom(),
-    list([...OTHER_KINDS.values()].filter((kind) => kind !== KINDS.definition)),
+    list(OTHER_KINDS.filter((kind) => kind !== KINDS.definition)),
   ]);
   return [...others, ...custom].filter(isOriginal);
+}
+
+/** Older Kubernetes versions serve some kinds only as beta. */
+async function asServed(kube: KubeClient, kind: Kind): Promise<Kind> {
+  const older = VERSIONED_KINDS.find(([apiVersion, name]) => name === kind[1] && apiVersion !== kind[0]);
+  return older === undefined || (await resourceOf(kube, kind)) !== undefined ? kind : older;
 }
 
 function isOriginal({ metadata }: KubernetesObject): boolean {

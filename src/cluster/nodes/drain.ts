@@ -34,8 +34,16 @@ export interface DrainOptions {
   readonly only?: (pod: V1Pod) => boolean;
   /** Gets the pods that each poll is about to evict, and returns those that must wait, with the reason. */
   readonly holdBack?: (pods: readonly V1Pod[]) => Promise<ReadonlyMap<V1Pod, string>>;
+  /** Gets the pods that each poll would evict, and returns those that must not be evicted now. */
+  readonly spare?: (pods: readonly V1Pod[]) => Promise<Spared | undefined>;
   /** Selects the pods whose turn it is, from those that are not evicted yet. Default: all. */
   readonly next?: (pods: readonly V1Pod[], heldBack: readonly V1Pod[]) => Promise<readonly V1Pod[]>;
+}
+
+export interface Spared {
+  readonly pods: readonly V1Pod[];
+  /** Why the drain waits for them. Absent: it ends without them. */
+  readonly reason?: string;
 }
 
 /** What became of the pods, each as `namespace/name`. */
@@ -54,6 +62,7 @@ interface Drain {
   readonly skipWait: boolean;
   readonly only: (pod: V1Pod) => boolean;
   readonly holdBack: DrainOptions['holdBack'];
+  readonly spare: DrainOptions['spare'];
   readonly next: DrainOptions['next'];
   /** The UIDs of the pods that the node had at the start. */
   readonly original: Set<string | undefined>;
@@ -83,6 +92,7 @@ export async function drainNode(
     skipWait,
     only,
     holdBack,
+    spare: options.spare,
     next: options.next,
     original: new Set(),
     evicted: new Map(),
@@ -137,14 +147,17 @@ async function pollDrain(ctx: Context, drain: Drain): Promise<true | string> {
   const { kube, node, skipWait, evicted, only, original } = drain;
   const hasReturned = (pod: V1Pod) => !original.has(pod.metadata?.uid) && toleratesCordon(pod);
   const all = await podsOnNode(kube, node);
-  const pods = all.filter((pod) => drainActionFor(pod) !== 'skip' && only(pod) && !hasReturned(pod));
+  const selected = all.filter((pod) => drainActionFor(pod) !== 'skip' && only(pod) && !hasReturned(pod));
+  const spared = await drain.spare?.(selected.filter((pod) => !isEnding(pod, evicted)));
+  const pods = selected.filter((pod) => spared?.reason !== undefined || !spared?.pods.includes(pod));
   const running = pods.filter((pod) => !isEnding(pod, evicted));
-  const waiting = await drain.holdBack?.(running);
-  const next = (await drain.next?.(running, [...(waiting?.keys() ?? [])])) ?? running;
+  const waiting = new Map(await drain.holdBack?.(running));
+  if (spared?.reason !== undefined) for (const pod of spared.pods) waiting.set(pod, spared.reason);
+  const next = (await drain.next?.(running, [...waiting.keys()])) ?? running;
   const due = [...next, ...pods.filter((pod) => !running.includes(pod))];
   let staying = running.length - next.length;
   const reasons = await mapLimit(due, PARALLEL, async (pod) => {
-    const reason = isEnding(pod, evicted) ? undefined : (waiting?.get(pod) ?? (await evict(drain, pod)));
+    const reason = isEnding(pod, evicted) ? undefined : (waiting.get(pod) ?? (await evict(drain, pod)));
     if (reason === undefined) evicted.set(pod.metadata?.uid ?? podName(pod), podName(pod));
     else staying += 1;
     return [podName(pod), reason ?? 'is still terminating'] as const;

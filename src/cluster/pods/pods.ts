@@ -47,6 +47,11 @@ export function isDaemonSetPod({ metadata }: V1Pod): boolean {
   return metadata?.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') ?? false;
 }
 
+/** Also for the StatefulSets of other projects. Their pods are replaced only after they are gone. */
+export function isOfStatefulSet({ metadata }: V1Pod): boolean {
+  return metadata?.ownerReferences?.some(({ kind }) => kind.endsWith('StatefulSet')) ?? false;
+}
+
 export function isCritical({ spec }: V1Pod): boolean {
   return (spec?.priority ?? 0) >= CRITICAL_PRIORITY;
 }

@@ -1,6 +1,6 @@
 // Probes between machines, and of what only a machine can tell: damaged etcd data and missing volumes.
+// Also finds the pods that wait for a fence.
 
-import type { Situation } from '../../cluster/findings/finding.ts';
 import { probePathFaults } from '../../cluster/network/path-faults.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
 import type { Look } from '../../cluster/observe/inspect-cluster.ts';
@@ -16,6 +16,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import type { Probes } from '../evidence.ts';
 import { cutOffMembers } from '../examination.ts';
+import { heldPods } from './held-pods.ts';
 import { lostVolumes } from './volumes.ts';
 
 /** `suspectsIn`: more machines whose paths to the control plane are probed. Throws only ABORTED. */
@@ -25,11 +26,12 @@ export async function probe(
   { observed, inspected }: Look,
   suspectsIn: (whole: Observation) => readonly string[] = () => [],
 ): Promise<Probes> {
-  const [found, volumes] = await Promise.all([
+  const [found, volumes, held] = await Promise.all([
     inspected.then((whole) => probeTrouble(ctx, fleet, whole, suspectsIn(whole))),
-    checkVolumes(ctx, fleet, observed),
+    orUnchecked(ctx, 'local volumes', lostVolumes(ctx, fleet, observed)),
+    orUnchecked(ctx, 'the pods of lost nodes', heldPods(ctx, fleet, observed)),
   ]);
-  return { ...found, volumes };
+  return { ...found, volumes, heldPods: held };
 }
 
 async function probeTrouble(
@@ -47,10 +49,10 @@ async function probeTrouble(
   return { probed, faults, damagedMembers };
 }
 
-function checkVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
-  return lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
+function orUnchecked<T>(ctx: Context, what: string, found: Promise<readonly T[]>): Promise<readonly T[]> {
+  return found.catch((error: unknown) => {
     throwIfAborted(ctx);
-    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
+    ctx.emit('warning', { text: `${what} were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
     return [];
   });
 }

@@ -58,7 +58,7 @@ export interface Addon {
   readonly whenRemoved?: string;
   /** The name under which it creates PersistentVolumes. A plan that removes the add-on names them. */
   readonly provisioner?: string;
-  /** Kinds of its objects besides COMMON_KINDS. */
+  /** Kinds of its objects besides COMMON_KINDS. Of a kind with several versions, the first that is served counts. */
   readonly kinds?: readonly Kind[];
   /** Kinds that its own CustomResourceDefinitions define. */
   readonly customKinds?: readonly Kind[];

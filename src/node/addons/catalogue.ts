@@ -12,6 +12,8 @@ import { clusterMesh } from './cilium/mesh.ts';
 import { refuseHttpRules } from './cilium/refusals/admission.ts';
 import { podNetworkOf } from './cni.ts';
 import { corednsObjects, NODE_DNS } from './coredns.ts';
+import { soleWriters } from './eviction/sole-writers.ts';
+import { taintHold } from './eviction/taint-hold.ts';
 import { FLANNEL_STANDBY } from './flannel/standby.ts';
 import { gateway } from './gateway/gateway.ts';
 import { kubeProxyObjects } from './kube-proxy.ts';
@@ -23,7 +25,6 @@ import { monitoringObjects } from './monitoring/index.ts';
 import { MONITORING_NAMESPACE } from './monitoring/names.ts';
 import { refusePolicies } from './refuse-policies.ts';
 import { runtimeClasses } from './runtime-classes.ts';
-import { taintHold } from './taint-hold.ts';
 
 const ADMISSION = 'admissionregistration.k8s.io/v1';
 const CLUSTER_STEP = { id: 'cluster-objects', lane: 'cluster' };
@@ -138,6 +139,7 @@ export const ADDONS: readonly Addon[] = [
   dns,
   access,
   taintHold,
+  soleWriters,
   refusePolicies,
   metrics,
   monitoring,

@@ -17,6 +17,7 @@ import {
 } from '../../spec/network/balancer-timing.ts';
 import { serviceSubnets } from '../../spec/network/dual-stack.ts';
 import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../../spec/network/ports.ts';
+import { mutatingPolicyFlags } from '../../spec/settings/mutating-policies.ts';
 import { nodeTimingsOf } from '../../spec/settings/node-timings.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { MachineFacts } from '../facts/facts.ts';
@@ -155,8 +156,15 @@ export function apiServerExtraFlags(spec: ClusterSpec): Flags {
   const plugins = configuredPlugins(spec).map(({ name }) => name);
   const { extraArgs } = spec.apiServer ?? {};
   const enabled = listFlagValues(extraArgs?.['enable-admission-plugins']);
+  const own = ownExtraFlags(spec);
   return {
-    ...withExtraArgs(ownExtraFlags(spec), extraArgs, spec.featureGates),
+    ...withExtraArgs(own, extraArgs, spec.featureGates),
+    ...(own['runtime-config'] && {
+      'runtime-config': mergeFlagValues(
+        listFlagValues(own['runtime-config']),
+        listFlagValues(extraArgs?.['runtime-config']),
+      ),
+    }),
     'enable-admission-plugins': mergeFlagValues([REQUIRED_PLUGIN], enabled, plugins),
   };
 }
@@ -195,5 +203,6 @@ function ownExtraFlags(spec: ClusterSpec): Flags {
           'default-not-ready-toleration-seconds': String(toleration),
           'default-unreachable-toleration-seconds': String(toleration),
         }),
+    ...mutatingPolicyFlags(spec),
   };
 }

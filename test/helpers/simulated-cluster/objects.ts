@@ -1,6 +1,8 @@
 // The objects of the API, of any kind: requests read and write them as they are.
+
 import { ADDON_KINDS } from '../../../src/cluster/kube/addons.ts';
 import { type KnownKind, RESOURCES } from '../../../src/cluster/kube/kinds.ts';
+import { soleWriters } from '../../../src/node/addons/eviction/sole-writers.ts';
 import type { ApiAnswer, ApiRequest } from '../api/kube-server.ts';
 import { mergePatch } from '../api/merge-patch.ts';
 
@@ -12,7 +14,7 @@ const PATH =
 const CLUSTER_WIDE = /^(Cluster|Validating|Mutating|Custom|API|Flow)|(Class|Namespace|Node|Volume|Request)$/;
 const KNOWN: readonly Json[] = [
   ...Object.entries(RESOURCES).map(([kind, { apiVersion }]) => ({ apiVersion, kind })),
-  ...ADDON_KINDS.map(([apiVersion, kind]) => ({ apiVersion, kind })),
+  ...[...ADDON_KINDS, ...(soleWriters.kinds ?? [])].map(([apiVersion, kind]) => ({ apiVersion, kind })),
 ];
 
 /** What a path names. Without `plural` it asks for discovery. */

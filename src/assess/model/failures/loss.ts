@@ -1,9 +1,10 @@
 // The loss of nodes: they stop at once and stay off, and their Node objects remain.
 
 import type { Outcome } from '../../findings.ts';
-import { type Cluster, isSeen, memo, type Subject } from '../cluster.ts';
+import { type Cluster, isSeen, memo, type Pod, type Subject } from '../cluster.ts';
 import { controlPlaneAfter, type Lost } from '../control-plane/control-plane.ts';
 import { type Effect, staysDown, unseen } from '../effects.ts';
+import { awaitsFence, fenceDelay } from '../fencing.ts';
 import { ADD_NODES } from '../fixes/remedies.ts';
 import { Forecasts } from '../forecasts.ts';
 import { isPerNode } from '../patterns.ts';
@@ -34,13 +35,13 @@ export function simulateLoss(cluster: Cluster, lost: Lost): LossResult {
   const stopped = running.flatMap(({ pods }) =>
     pods.filter(({ recorded, group }) => !recorded.terminating && !isPerNode(group)),
   );
-  const evicted = new Set(
-    stopped.filter(({ group, node }) => tolerationSeconds(group) + ((node && delays.get(node)) ?? 0) < Infinity),
-  );
-  const forecasts = new Forecasts(
-    { cluster, kind: 'loss', nodes: lost.nodes, evicted },
-    { stopped, delays, noReplacement },
-  );
+  const loss = { cluster, kind: 'loss', nodes: lost.nodes } as const;
+  const isEvicted = ({ group, node }: Pod) =>
+    awaitsFence(group)
+      ? fenceDelay(loss, group) !== undefined
+      : tolerationSeconds(group) + ((node && delays.get(node)) ?? 0) < Infinity;
+  const evicted = new Set(stopped.filter(isEvicted));
+  const forecasts = new Forecasts({ ...loss, evicted }, { stopped, delays, noReplacement });
   const bySubject = subjectEffects(cluster, forecasts, staleEndpoints);
   const result = { api, forecasts, bySubject, staleEndpoints };
   if (running.length > 0 && running.length === readyNodes(cluster) && isSeen(cluster.recording, 'nodes')) {

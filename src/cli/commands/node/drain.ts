@@ -6,11 +6,13 @@ import { awaitApplications } from '../../../change/applications/recovery.ts';
 import { changeCluster } from '../../../change/engine/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { createToolbox } from '../../../change/engine/toolbox.ts';
+import { writersFreed } from '../../../change/fencing/evicted-writers.ts';
 import { reportingCordons } from '../../../change/lifecycle/failed-drain.ts';
 import { moveVolumes } from '../../../change/lifecycle/move-volumes.ts';
 import { takeOut } from '../../../change/lifecycle/out-of-service.ts';
 import { openFleet } from '../../../change/open/open-fleet.ts';
 import type { AffectedVolume } from '../../../change/plan/affected-volumes.ts';
+import { describeIrreversible, type Irreversible } from '../../../change/plan/irreversible.ts';
 import { explainMoves } from '../../../change/volumes/move/explain.ts';
 import { type MovePlan, namesIn, planMoves } from '../../../change/volumes/move/plan.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
@@ -28,6 +30,8 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import { waitsForApplications } from '../../../spec/settings/rolling-update.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { confirmEffects } from '../../irreversible.ts';
+import { confirmOption } from '../../options/global-options.ts';
 import { rebalanceLines } from '../../screens/rebalance.ts';
 import { volumeResults } from '../../screens/volumes.ts';
 import { nodesNamed } from './scheduling.ts';
@@ -35,7 +39,7 @@ import { nodesNamed } from './scheduling.ts';
 export const command: CommandDefinition = {
   kind: 'NodeDrain',
   description:
-    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready, and spread again. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). It waits as long again until their volumes are unmounted and detached, and evicts storage last. Pods without a controller are refused unless you pass --force. Pods with a local volume stay Pending unless you pass --move-volumes. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
+    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready, and spread again. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). It waits as long again until their volumes are unmounted and detached, and evicts storage last. Pods without a controller are refused unless you pass --force. On a node that is not Ready, a pod that alone may write a volume needs evidence that the machine is off, as for quorate node fence. Pods with a local volume stay Pending unless you pass --move-volumes. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
   examples: [
     ['quorate node drain worker1', 'ask first'],
     ['quorate node drain worker1 --yes --timeout 5m', 'in a script'],
@@ -47,6 +51,7 @@ export const command: CommandDefinition = {
   options: [
     new Option('--force', 'also delete pods without a controller, which are not recreated'),
     new Option('--move-volumes', 'move local volumes to other nodes, one at a time; refuses if one cannot move'),
+    confirmOption('nodes whose machines you have seen switched off: w1,w2'),
   ],
 };
 
@@ -60,8 +65,15 @@ export interface DrainTools {
 }
 
 export interface NodeDrainOptions {
-  /** Asked before anything is changed; `risk` says how etcd could lose its quorum. Throws to decline. */
-  readonly confirm: (nodes: readonly string[], risk?: string) => Promise<void>;
+  /**
+   * Asked before anything is changed; `risk` says how etcd could lose its quorum. Returns the names that a person has
+   * confirmed, and throws to decline.
+   */
+  readonly confirm: (
+    nodes: readonly string[],
+    risk: string | undefined,
+    irreversible: readonly Irreversible[],
+  ) => Promise<readonly string[]>;
   /** Also deletes pods without a controller. */
   readonly force?: boolean;
   readonly moveVolumes?: boolean;
@@ -92,13 +104,15 @@ export async function drainNodes(
   const nodes = await nodesNamed(kube, names);
   const drained = await changeCluster(ctx, spec, { verb: 'node drain', changes: nodes }, async ({ alone }) => {
     const observed = await tools.observe();
-    await confirm(nodes, quorumRiskOfStopping(spec, observed, nodes));
     const steps = { ...createToolbox(fleet), kube: async () => kube };
+    const effects = (await Promise.all(nodes.map((name) => writersFreed(ctx, steps, name)))).flat();
+    steps.run.evidence.confirm(await confirm(nodes, quorumRiskOfStopping(spec, observed, nodes), effects));
+    steps.run.evidence.agree(effects);
     const drainAll = async (own: Context) => {
       const done: NodeDrainReport['nodes'][number][] = [];
       const volumes: AffectedVolume[] = [];
       for (const name of nodes) {
-        const drain = { force, deadlineMs, isNeeded: true, isUsers: true } as const;
+        const drain = { force, deadlineMs, isNeeded: true, freesWriters: true, isUsers: true } as const;
         const machine = { name, role: 'worker' } as const;
         const evacuation = { sources: nodes, machine, force, deadlineMs, accept: refuseStuck };
         if (movesVolumes) volumes.push(...(await moveVolumes(own, steps, evacuation)));
@@ -126,17 +140,18 @@ export async function run(
   const report = await drainNodes(ctx, tools, names, {
     ...options,
     ...(timeoutMs === undefined ? {} : { deadlineMs: unscaled(timeoutMs) }),
-    confirm: async (nodes, risk) => {
+    confirm: async (nodes, risk, irreversible) => {
       const access = { fleet, kube: async () => tools.kube };
       const request = { sources: nodes, force: options.force ?? false };
       const { moves = [], stuck = [] } = options.moveVolumes ? await planMoves(ctx, access, request) : {};
       await refuseStuck(stuck);
       const moving = (await explainMoves(ctx, access, moves)).map((one) => (typeof one === 'string' ? one : one.text));
-      const warnings = [...moving, ...(await outageWarnings(ctx, tools, nodes, namesIn(moves)))];
+      const outages = await outageWarnings(ctx, tools, nodes, namesIn(moves));
+      const warnings = [...moving, ...outages, ...irreversible.map(describeIrreversible), ...(risk ? [risk] : [])];
       const details = () => ['cordons each node and evicts its pods', ...explainRebalance(spec)].join('\n');
-      await (risk === undefined
-        ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`, { details, warnings })
-        : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { details, warnings: [...warnings, risk] }));
+      const text =
+        risk === undefined ? `Evict all pods from ${nodes.join(', ')}?` : `Drain ${nodes.join(', ')} anyway?`;
+      return confirmEffects(session, { text, details, warnings, irreversible });
     },
   });
   return { data: report, text: (theme) => renderDrain(report, theme) };

@@ -36,7 +36,7 @@ const OFF_AFTER_SECONDS = 10;
 export const command: CommandDefinition = {
   kind: 'NodeFence',
   description:
-    'Gives a dead node the out-of-service taint, frees its leader Leases and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, a fence device that a watcher has checked, powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused, unless its disk takes no writes and quorate can switch it off. With --watch it runs until it is stopped, and asks nothing: it switches the machine of an unreachable node off, fences the node, switches the machine on, and unfences the node when it is back (-o json: one document per line).',
+    'Gives a dead node the out-of-service taint, frees its leader Leases and deletes its pods, so that they start elsewhere at once, also those of StatefulSets and the only writers of volumes. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, a fence device that a watcher has checked, powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused, unless its disk takes no writes and quorate can switch it off. With --watch it runs until it is stopped, and asks nothing: it switches the machine of an unreachable node off, fences the node, switches the machine on, and unfences the node when it is back (-o json: one document per line).',
   examples: [
     ['quorate node fence worker1', ''],
     ['quorate node fence worker1 --confirm worker1', 'you have seen that it is off'],

@@ -1220,6 +1220,111 @@ spec:
   selector:
     k8s-app: kube-dns
 ---
+# group sole-writers
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata:
+  name: quorate-shared-claims
+spec:
+  failurePolicy: Ignore
+  matchConditions:
+    - expression: ('ReadWriteMany' in object.spec.accessModes || !object.spec.accessModes.exists(mode, mode in ["ReadWriteOnce","ReadWriteOncePod"])) && !object.metadata.?labels[?'quorate/shared'].hasValue()
+      name: lacks-the-label
+  matchConstraints:
+    resourceRules:
+      - apiGroups:
+          - ""
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - persistentvolumeclaims
+  mutations:
+    - applyConfiguration:
+        expression: "Object{metadata: Object.metadata{labels: {'quorate/shared': 'true'}}}"
+      patchType: ApplyConfiguration
+  reinvocationPolicy: IfNeeded
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata:
+  name: quorate-shared-claims
+spec:
+  policyName: quorate-shared-claims
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata:
+  annotations:
+    quorate/params: persistentvolumeclaims
+  name: quorate-sole-writers
+spec:
+  failurePolicy: Ignore
+  matchConditions:
+    - expression: "object.spec.?volumes.orValue([]).exists(v, params == null ? (has(v.persistentVolumeClaim) && !v.persistentVolumeClaim.?readOnly.orValue(false)) || (has(v.iscsi) && !v.iscsi.?readOnly.orValue(false)) || (has(v.fc) && !v.fc.?readOnly.orValue(false)) || (has(v.rbd) && !v.rbd.?readOnly.orValue(false)) : (has(v.persistentVolumeClaim) && !v.persistentVolumeClaim.?readOnly.orValue(false)) && v.persistentVolumeClaim.claimName == params.metadata.name)"
+      name: has-the-volume
+    - expression: params == null || !has(params.metadata.deletionTimestamp) && ('ReadWriteMany' in params.spec.accessModes || !params.spec.accessModes.exists(mode, mode in ["ReadWriteOnce","ReadWriteOncePod"]))
+      name: claim-is-shared
+    - expression: "!object.metadata.?ownerReferences.orValue([]).exists(o, o.kind.endsWith('StatefulSet'))"
+      name: is-replaced-at-once
+  matchConstraints:
+    resourceRules:
+      - apiGroups:
+          - ""
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+        resources:
+          - pods
+  mutations:
+    - jsonPatch:
+        expression: "variables.added.transformList(removed, i, JSONPatch{op: 'remove', path: '/spec/tolerations/' + string(i - removed)}) + variables.keys.filter(key, variables.isSole).map(key, JSONPatch{op: 'add', path: '/spec/tolerations/0', value: {'key': key, 'operator': 'Exists', 'effect': 'NoExecute'}}) + (size(object.metadata.?annotations.orValue({})) > 0 ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}]) + (variables.shared == variables.noted ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations/quorate~1shared-claims', value: variables.shared.join(',')}])"
+      patchType: JSONPatch
+  paramKind:
+    apiVersion: v1
+    kind: PersistentVolumeClaim
+  reinvocationPolicy: IfNeeded
+  variables:
+    - expression: object.spec.containers + object.spec.?initContainers.orValue([])
+      name: containers
+    - expression: object.spec.?volumes.orValue([]).filter(v, variables.containers.exists(c, c.?volumeMounts.orValue([]).exists(m, m.name == v.name && !m.?readOnly.orValue(false)) || c.?volumeDevices.orValue([]).exists(d, d.name == v.name)))
+      name: written
+    - expression: object.metadata.?annotations[?'quorate/shared-claims'].orValue('').split(',').filter(name, name != '')
+      name: noted
+    - expression: "params == null || params.metadata.name in variables.noted ? variables.noted : variables.noted + [string(params.metadata.name)]"
+      name: shared
+    - expression: variables.written.exists(v, (has(v.iscsi) && !v.iscsi.?readOnly.orValue(false)) || (has(v.fc) && !v.fc.?readOnly.orValue(false)) || (has(v.rbd) && !v.rbd.?readOnly.orValue(false)) || (has(v.persistentVolumeClaim) && !v.persistentVolumeClaim.?readOnly.orValue(false)) && !(v.persistentVolumeClaim.claimName in variables.shared))
+      name: isSole
+    - expression: object.spec.?tolerations.orValue([])
+      name: tolerations
+    - expression: "[\"node.kubernetes.io/unreachable\",\"node.kubernetes.io/not-ready\"].filter(key, variables.tolerations.exists(t, t.?key.orValue('') == key && has(t.tolerationSeconds) && t.tolerationSeconds in [300]))"
+      name: keys
+    - expression: variables.tolerations.transformList(i, t, t.?key.orValue('') in variables.keys && t.?effect.orValue('') == 'NoExecute' && !has(t.tolerationSeconds), i)
+      name: added
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata:
+  name: quorate-sole-writers
+spec:
+  policyName: quorate-sole-writers
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata:
+  name: quorate-sole-writers-claims
+spec:
+  paramRef:
+    parameterNotFoundAction: Allow
+    selector:
+      matchExpressions:
+        - key: quorate/shared
+          operator: Exists
+  policyName: quorate-sole-writers
+---
 # group refuse-policies
 ---
 # group metrics

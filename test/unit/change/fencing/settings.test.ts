@@ -19,7 +19,7 @@ import { clusterFileText } from '../../../../src/spec/export.ts';
 import { renderClusterYaml } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { devicesOf, unhealthyLimits } from '../../../../src/spec/settings/fencing.ts';
-import { HOSTNAME, inDomain, threeZones } from '../../../helpers/assess/recordings.ts';
+import { DEFAULT_TOLERATIONS, HOSTNAME, inDomain, threeZones } from '../../../helpers/assess/recordings.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 import stored from '../../repo/released/stored-6e363fd0.json' with { type: 'json' };
@@ -136,6 +136,33 @@ describe('a watcher', () => {
     expect(maintenanceNotes(spec, withDead(observed, 'w2')).map(noteOf)[0]?.fix).toBe(
       'quorate node fence w2 --confirm w2',
     );
+  });
+
+  it('brings back the only writer of a volume, which waits without it', () => {
+    const held = [
+      { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute' },
+      ...DEFAULT_TOLERATIONS,
+    ];
+    const predict = (tolerations: typeof held, nodes?: string[], volume: object = {}) => {
+      const { recording } = threeZones()
+        .app('wiki', ['w1'], { claims: ['data'], tolerations })
+        .volume('data', volume)
+        .add('csiDrivers', { name: 'disk', attachRequired: false });
+      const evidence = { ...recording.evidence, ...(nodes && { fenceWatcher: { afterSeconds: 30, nodes } }) };
+      return predictService({ ...recording, evidence }, { nodes: ['w1'] }, 'shop/wiki');
+    };
+    expect(predict(held)).toMatchObject({ outcome: 'stays-down', cause: 'sole-writer' });
+    expect(predict(held, ['w2']).why).toContain('the fence watcher does not cover w1');
+    expect(predict(held, ['w1'])).toMatchObject({ outcome: 'returns', why: expect.stringContaining('fence watcher') });
+    expect(predict(held, ['w1'], { source: 'local', nodeAffinity: inDomain(HOSTNAME, 'w1') }).cause).toBe(
+      'local-volume',
+    );
+    expect(predict(held, undefined, { source: 'iscsi' }).cause).toBe('volume-attached');
+    expect(predict([{ key: '', operator: 'Exists', effect: 'NoExecute' }], ['w1']).cause).toBe('tolerates-forever');
+    expect(predict(DEFAULT_TOLERATIONS)).toMatchObject({
+      outcome: 'returns',
+      why: expect.stringContaining('second writer'),
+    });
   });
 
   it('brings back a StatefulSet of one lost node that it covers, unless its volume is local', () => {

@@ -6,6 +6,7 @@ import { dnsWaitOf } from '../../../../src/change/addons/dns-first.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import { PHASES } from '../../../../src/change/up/phases.ts';
+import { ADDON_KINDS } from '../../../../src/cluster/kube/addons.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { MANIFESTS_DIR } from '../../../../src/node/paths.ts';
@@ -57,13 +58,16 @@ describe('the wait for DNS', () => {
   const fresh = absentCluster(fast);
   const pod = { metadata: {}, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
 
+  /** For discovery. */
+  const resources = ADDON_KINDS.map(([, kind]) => ({ kind, name: kind.toLowerCase() }));
+
   /** The workloads that a step applies, and its lists of pods. Each list has the next count of ready pods. */
   async function requestsWith(id: string, ready: number[], hasFailed = false): Promise<readonly string[]> {
     const order: string[] = [];
     const api = await startApi(ctx, ({ path }) => {
       const workload = /(?:daemonsets|deployments)\/([a-z-]+)/.exec(path)?.[1];
       if (workload !== undefined) order.push(workload);
-      if (!path.includes('/pods')) return { status: 200, body: {} };
+      if (!path.includes('/pods')) return { status: 200, body: { resources } };
       order.push('pods');
       return { status: 200, body: { items: Array(ready.shift() ?? 0).fill(pod) } };
     });

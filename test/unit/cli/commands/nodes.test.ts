@@ -116,14 +116,17 @@ describe('cordoning', () => {
 describe('draining', () => {
   const drain = async (names: string[], observed?: Seen) => {
     const asked: unknown[][] = [];
-    const confirm = async (...question: unknown[]) => void asked.push(question);
+    const confirm = async (...question: unknown[]) => {
+      asked.push(question);
+      return [];
+    };
     const report = await drainNodes(ctx, tools(observed), names, { confirm });
     return { asked, report };
   };
 
   it('asks, cordons on behalf of the user, and shows how to uncordon', async () => {
     const { asked, report } = await drain(['w1', 'w2']);
-    expect(asked).toEqual([[['w1', 'w2'], undefined]]);
+    expect(asked).toEqual([[['w1', 'w2'], undefined, []]]);
     expect(patches().filter((path) => path.includes('/nodes/'))).toEqual(['/api/v1/nodes/w1', '/api/v1/nodes/w2']);
     expect(renderDrain({ ...report, durationMs: 1_500 }, PLAIN_THEME)).toMatchInlineSnapshot(`
       "✓ drained w1: 0 pods evicted

@@ -42,7 +42,7 @@ function workerLoss(spec: ClusterSpec): { readonly for: string; readonly text: s
     return { for: '5m', text: 'five minutes. Pods of a worker start on other nodes' };
   const seconds = secondsToEviction(nodeLossOf(spec));
   const minutes = Math.min(5, Math.max(2, Math.ceil(seconds / 60)));
-  const text = `${minutes} minutes. Pods of a worker are evicted after ${seconds} s; those of StatefulSets wait until the node is fenced`;
+  const text = `${minutes} minutes. Pods of a worker are evicted after ${seconds} s; those of StatefulSets, and the only writers of volumes, wait until the node is fenced`;
   return { for: `${minutes}m`, text };
 }
 

@@ -1,11 +1,11 @@
 // When the last node goes down, the node controller removes all NoExecute taints, except those that it adds at that
 // moment (kubernetes #111385). This policy refuses them until it has seen whether any node is left.
-import { EXCLUDE_DISRUPTION, taintHoldSeconds } from '../../spec/settings/eviction.ts';
-import { nodeLossOf, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/settings/node-timings.ts';
-import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { nodeLabels } from '../kubelet/node-labels.ts';
-import type { KubeObject } from '../object.ts';
-import { type Addon, PARAMS_ANNOTATION } from './addon.ts';
+import { EXCLUDE_DISRUPTION, taintHoldSeconds } from '../../../spec/settings/eviction.ts';
+import { nodeLossOf, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../../spec/settings/node-timings.ts';
+import { type ClusterSpec, isNode } from '../../../spec/types.ts';
+import { nodeLabels } from '../../kubelet/node-labels.ts';
+import type { KubeObject } from '../../object.ts';
+import { type Addon, PARAMS_ANNOTATION } from '../addon.ts';
 
 const API = 'admissionregistration.k8s.io/v1';
 const NAME = 'quorate-taint-hold';
