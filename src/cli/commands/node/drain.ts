@@ -108,6 +108,8 @@ export async function drainNodes(
     const effects = (await Promise.all(nodes.map((name) => writersFreed(ctx, steps, name)))).flat();
     steps.run.evidence.confirm(await confirm(nodes, quorumRiskOfStopping(spec, observed, nodes), effects));
     steps.run.evidence.agree(effects);
+    // A node that is lost only during the drain has not been seen off.
+    steps.run.evidence.disregard(nodes);
     const drainAll = async (own: Context) => {
       const done: NodeDrainReport['nodes'][number][] = [];
       const volumes: AffectedVolume[] = [];
