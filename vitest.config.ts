@@ -37,7 +37,7 @@ const filesAsText = {
   name: 'files-as-text',
   enforce: 'pre' as const,
   resolveId: (source: string, importer = '') =>
-    /\.(sh|awk|pl|lua|css)$/.test(source) ? `${resolve(dirname(importer), source)}?raw` : undefined,
+    /\.(sh|awk|jq|pl|lua|css)$/.test(source) ? `${resolve(dirname(importer), source)}?raw` : undefined,
 };
 
 const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [

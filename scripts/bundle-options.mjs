@@ -11,7 +11,7 @@ export const FOR_NODE = {
   // The Kubernetes library imports a second YAML parser for kuberc files, which quorate does not read.
   alias: { 'js-yaml': 'node:util' },
   // Scripts for machines and styles of reports, imported as text.
-  loader: { '.sh': 'text', '.awk': 'text', '.pl': 'text', '.lua': 'text', '.css': 'text' },
+  loader: { '.sh': 'text', '.awk': 'text', '.jq': 'text', '.pl': 'text', '.lua': 'text', '.css': 'text' },
   // Some dependencies are CommonJS and call require, which ES modules lack.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",

@@ -22,6 +22,7 @@ pkg-config           pkg-config
 '
 check='
 age                  age
+conntrack            conntrack
 ethtool              ethtool
 git                  git
 gpg                  gnupg
@@ -30,6 +31,7 @@ jq                   jq
 nft                  nftables
 openssl              openssl
 ping                 iputils-ping
+python3              python3
 rclone               rclone
 shellcheck           shellcheck
 socat                socat
@@ -50,7 +52,6 @@ ipmitool             ipmitool
 nmap                 nmap
 pebble               pebble
 psql                 postgresql-client
-python3              python3
 rsync                rsync
 strace               strace
 telnet               telnet

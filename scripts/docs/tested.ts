@@ -143,6 +143,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     vm: 'vm/service-retry',
     never: 'requests to the gateway during a failure, with Cilium; HTTP/2 backends of the gateway',
   },
+  'open connections to a dead node, and to outside peers': {
+    ssh: extras('dead-peer outside-peers'),
+    adopted: NO,
+    never: "dual stack with Cilium; `kubeProxyReplacement`; more than five nodes; Ubuntu's kernel",
+  },
   '`init --workers 0`': { local: 'clusters/no-workers', ssh: life('reboot') },
   '`node drain`': { ssh: changes('drain') },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },

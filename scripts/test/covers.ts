@@ -24,7 +24,7 @@ const NODES =
 /** These also cover the scripts for machines, in whichever folder they lie. */
 const SCRIPTS =
   'main systems contract/coreutils contract/jobs contract/power-cut clusters/ssh loss/backups life operations power adopt/restore vm';
-const IS_SCRIPT = /^src\/.*\.(sh|awk|pl|lua)$/;
+const IS_SCRIPT = /^src\/.*\.(sh|awk|jq|pl|lua)$/;
 
 export const COVERS: Readonly<Record<string, string>> = {
   'src/adopt': 'adopt',

@@ -13,6 +13,8 @@ export const STEPS = {
     'drop-in',
     'nvidia',
     'drills',
+    'outside-peers',
+    'dead-peer',
     'power-cut-unwatched',
     'cut-off-writer',
     'https',

@@ -1,6 +1,5 @@
 // Every file that clusters need, by name and version. recipes/recipes.ts says where each comes from.
 
-import { setsPodSysctls } from '../spec/network/tcp-timeouts.ts';
 import type { PinnedVersions } from '../spec/versions/pinned-versions.ts';
 import type { ManifestName } from './addons/index.ts';
 import { ADDON_IMAGES, ADDON_MANIFESTS, ADDON_RECORDS, type AddonName } from './addons/index.ts';
@@ -110,8 +109,7 @@ export function requiredArtifacts(needs: ArtifactRequirements): readonly Artifac
     ...binaries(['containerd', 'ctr', 'containerd-shim-runc-v2'], versions.containerd),
     ...binaries(['runc'], versions.runc, '/usr/local/sbin'),
     ...binaries(cni, versions.cniPlugins, '/opt/cni/bin'),
-    ...(setsPodSysctls(needs) ? [tuningPlugin(needs)] : []),
-    ...extraCniPlugins(needs),
+    ...extraCniPlugins(kubernetesVersion),
     ...(isMonitored ? [nodeExporter(kubernetesVersion)] : []),
     ...names.map((name) => imageOf(name, versions)),
     ...manifests.map((name) => manifestArtifact(name, kubernetesVersion)),
@@ -142,23 +140,14 @@ export function nodeExporter(kubernetesVersion: string): BinaryArtifact {
   return { kind: 'binary', name: 'node_exporter', version, installPath: '/usr/local/bin/node_exporter' };
 }
 
-/** The CNI plugin that sets sysctls in pods. Throws SPEC_UNSUPPORTED. */
-export function tuningPlugin({ kubernetesVersion, tcpTimeouts }: ArtifactRequirements): BinaryArtifact {
-  const { cniPlugins: version } = componentVersions(kubernetesVersion);
-  // Older bundles lack it, and must still build and restore a cluster that did not ask for it by name.
-  const optional = tcpTimeouts ? {} : { optionalFor: 'short TCP timeouts for pods' };
-  return { kind: 'binary', name: 'tuning', version, installPath: '/opt/cni/bin/tuning', ...optional };
-}
-
 const EXTRA_CNI_PLUGINS: readonly string[] = [
-  ...['dhcp', 'dummy', 'firewall', 'host-device', 'ipvlan', 'macvlan'],
+  ...['tuning', 'dhcp', 'dummy', 'firewall', 'host-device', 'ipvlan', 'macvlan'],
   ...['sbr', 'static', 'tap', 'vlan', 'vrf'],
 ];
 
 /** The rest of upstream's set, for the user's own networks. Older bundles lack them. Throws SPEC_UNSUPPORTED. */
-export function extraCniPlugins(needs: ArtifactRequirements): readonly BinaryArtifact[] {
-  const names = [...(setsPodSysctls(needs) ? [] : ['tuning']), ...EXTRA_CNI_PLUGINS];
-  const plugins = binaries(names, componentVersions(needs.kubernetesVersion).cniPlugins, '/opt/cni/bin');
+export function extraCniPlugins(kubernetesVersion: string): readonly BinaryArtifact[] {
+  const plugins = binaries(EXTRA_CNI_PLUGINS, componentVersions(kubernetesVersion).cniPlugins, '/opt/cni/bin');
   return plugins.map((plugin) => ({ ...plugin, optionalFor: 'the CNI plugins for secondary networks' }));
 }
 
@@ -190,7 +179,7 @@ export function addonArtifacts(kubernetesVersion: string, { images, manifests = 
  * Everything that can be pulled for a Kubernetes version: for every add-on and for tests. Throws SPEC_UNSUPPORTED.
  */
 export function allArtifacts(kubernetesVersion: string, pins?: PinnedVersions): readonly Artifact[] {
-  const needs = { kubernetesVersion, versions: pins, monitoring: { enabled: true }, tcpTimeouts: 'short' };
+  const needs = { kubernetesVersion, versions: pins, monitoring: { enabled: true } };
   return [
     ...requiredArtifacts(needs),
     ...OPTIONAL.flatMap((files) => (files.isWanted(needs) ? [] : addonArtifacts(kubernetesVersion, files))),

@@ -7,6 +7,10 @@ declare module '*.awk' {
   const text: string;
   export default text;
 }
+declare module '*.jq' {
+  const text: string;
+  export default text;
+}
 declare module '*.pl' {
   const text: string;
   export default text;

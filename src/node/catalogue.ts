@@ -32,12 +32,13 @@ import { nginx } from './load-balancers/nginx.ts';
 import { nodeBalancer } from './load-balancers/node-balancer.ts';
 import { nodeBalancerTrust } from './load-balancers/node-balancer-trust.ts';
 import { localApiServerRouting } from './load-balancers/own-server.ts';
+import { lostNodes } from './network/lost-nodes/lost-nodes.ts';
 import { network } from './network/network.ts';
 import { podNetwork } from './network/pod-network.ts';
 import { podRetry } from './network/pod-retry.ts';
+import { podSysctls } from './network/pod-sysctls.ts';
 import { serviceRetry } from './network/service-retry.ts';
 import { sourceFilter } from './network/source-filter.ts';
-import { tcpTimeouts } from './network/tcp-timeouts.ts';
 import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_DIR } from './paths.ts';
 
 /** In the order in which a machine starts and changes them. A reset stops them in reverse. */
@@ -49,7 +50,7 @@ export const CATALOGUE: readonly Component[] = [
   sshdOomPolicy,
   podNetwork,
   sourceFilter,
-  tcpTimeouts,
+  podSysctls,
   podRetry,
   registries,
   etcdFiles,
@@ -70,6 +71,7 @@ export const CATALOGUE: readonly Component[] = [
   staticPods,
   kubelet,
   serviceRetry,
+  lostNodes,
   volumeExpiry,
   haproxy,
   nginx,

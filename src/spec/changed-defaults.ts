@@ -71,7 +71,7 @@ export const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     // Without nodeLocal, short timings would turn an outage of the load balancer into one of the applications.
     value: (file) => (file.spec.loadBalancer?.nodeLocal && !hasOwnNodeTimings(file) ? 'fast' : undefined),
     effect:
-      'new pods leave a dead node after 37 s unless they alone may write a volume, and their connections to it fail within 30 s',
+      'new pods leave a dead node after 37 s unless they alone may write a volume, and connections to it fail within 30 s',
   },
   {
     field: 'fencing.unhealthy',

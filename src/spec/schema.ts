@@ -230,13 +230,13 @@ export const specSchema = z.strictObject({
   /** Ask network/tcp-timeouts.ts what applies. */
   tcpTimeouts: fieldDocs(
     z.enum(['kernel', 'short']).optional(),
-    "short: a pod's TCP connections to a dead machine fail within 30s, not after 15 minutes or more. Running pods keep their " +
-      'timeouts. Default: short with applicationFailover fast, else kernel. See docs/guides/connections.md.',
+    "short: a pod's TCP connections to a dead node and its pods fail within 30s, not after 15 minutes or more. Connections to " +
+      "peers outside the cluster keep the kernel's timeouts. Default: short with applicationFailover fast, else kernel. See docs/guides/connections.md.",
     'short',
     {
       neutral: 'kernel',
-      adopted: { instead: 'chain the CNI plugin tuning to your pod network' },
-      rke2: { instead: 'the CNI plugin tuning' },
+      adopted: { instead: 'give clients timeouts of their own' },
+      rke2: { instead: "the clients' own timeouts" },
     },
   ),
   timeFactor: fieldDocs(

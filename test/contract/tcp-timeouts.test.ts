@@ -1,4 +1,4 @@
-// The TCP timeouts of pods and machines, and the retry rules of nodes, in network namespaces without an uplink.
+// The TCP timeouts of machines, and the retry rules of nodes, in network namespaces without an uplink.
 // All cases run side by side, for eleven minutes.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -8,17 +8,13 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
 import { openChecks } from '../../src/drills/watched/probes.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
-import { filesOf } from '../../src/node/component.ts';
 import { sysctlSettings, tuneConnectionsScript } from '../../src/node/host/kernel-settings.ts';
 import loadPodRules from '../../src/node/network/load-pod-rules.sh';
 import { podRetryRules, retryRules } from '../../src/node/network/retry-rules.ts';
-import { tcpTimeouts } from '../../src/node/network/tcp-timeouts.ts';
 import { renderScript } from '../../src/node/scripts/script.ts';
 import { demoSpec } from '../../src/spec/init.ts';
-import { SHORT_TCP_SYSCTLS } from '../../src/spec/network/tcp-timeouts.ts';
-import { artifactPath } from '../support/artifacts.ts';
 import { until } from '../support/wait.ts';
-import { machineOf, makeFacts } from '../unit/node/helpers.ts';
+import { machineOf } from '../unit/node/helpers.ts';
 
 interface Case {
   readonly title: string;
@@ -98,12 +94,8 @@ const CASES: readonly Case[] = [
     expected: 'ETIMEDOUT',
   },
   ...Object.entries(KERNELS).flatMap(([kernel, script]) => hostCases(kernel, script)),
-  { title: 'a dead pod', ...APP, ...POWER, kinds: ['busy', 'query'], expected: 'ETIMEDOUT' },
   { title: "an API server's large packets are lost for 4 s, without the rules", ...WATCH, rules: '' },
-  { title: 'a link is down for 10 s', ...APP, ...OUTAGE, kinds: ['busy', 'idle', 'query', 'stopped reader'] },
-  { title: 'ten minutes', ...APP, ...TEN_MINUTES, fault: 'none', kinds: QUIET },
   { title: 'ten minutes with an API server', ...API, ...TEN_MINUTES, fault: 'none', kinds: ['busy', ...QUIET] },
-  { title: '5 % packet loss', ...APP, ...TEN_MINUTES, fault: 'loss', kinds: ['busy', ...QUIET] },
   // The pause is that of a lease's renewals.
   {
     title: '5 % packet loss to an API server',
@@ -118,13 +110,10 @@ const CASES: readonly Case[] = [
 
 const runs = new Map<Case, Promise<{ readonly stdout: string; readonly stderr: string }>>();
 
-async function start(): Promise<void> {
-  const [file] = filesOf(tcpTimeouts, { spec, whole: spec, machine: machineOf(spec, 'worker1'), facts: makeFacts() });
+function start(): void {
   const node = {
     rules: retryRules(spec),
-    plugin: JSON.parse(String(file?.content)),
     podPlugin: renderScript(loadPodRules, { RULES_PATH: '/run/pod-rules' }),
-    tuning: await artifactPath('tuning'),
   };
   const argv = ['--net', '--mount', 'python3', join(import.meta.dirname, 'tcp-timeouts/connections.py')];
   for (const one of CASES)
@@ -164,17 +153,15 @@ for name in cni-another cni-pod; do ip netns add $name; done
 ip link add pod type veth peer eth0 netns cni-pod
 ip address add 192.0.2.1/24 dev pod; ip link set pod up
 ip -n cni-pod address add 192.0.2.2/24 dev eth0; ip -n cni-pod link set eth0 up
-for sysctl in $0; do ip netns exec cni-pod sysctl -qw $sysctl; done
 exec python3 -c 'import socket, subprocess, sys; server = socket.create_server(("", 80)); subprocess.run(sys.argv[1:])' "$@"`;
 
 it.concurrent.each([
-  ['failed', SHORT_TCP_SYSCTLS],
-  ['hung', {}],
-])("a drill's kept connections have %s with a pod's sysctls %j", async (expected, sysctls) => {
-  const settings = Object.entries(sysctls).map((entry) => entry.join('='));
+  ['failed', true],
+  ['hung', false],
+])("a drill's kept connections have %s if their node closes them: %s", async (expected, isClosed) => {
   let pid = 0;
   const open = async (_: unknown, argv: readonly string[]) => {
-    const args = ['--net', '--mount', 'sh', '-ec', NODE, settings.join(' '), ...argv];
+    const args = ['--net', '--mount', 'sh', '-ec', NODE, 'node', ...argv];
     const child = spawn('unshare', args, { stdio: ['pipe', 'pipe', 'inherit'] });
     pid = child.pid ?? 0;
     return Duplex.fromWeb({ readable: Readable.toWeb(child.stdout), writable: Writable.toWeb(child.stdin) });
@@ -192,6 +179,8 @@ it.concurrent.each([
     const drop = 'table ip dead { chain input { type filter hook input priority 0; policy drop; }; }';
     await execa('nsenter', ['--target', String(pid), '--net', 'nft', drop]);
     await next('waiting');
+    const inPod = ['--target', String(pid), '--mount', '--net', 'ip', 'netns', 'exec', 'cni-pod'];
+    if (isClosed) await execa('nsenter', [...inPod, 'ss', '-Kt', 'dst', '192.0.2.1']);
     expect(await next('failed', 'hung')).toBe(expected);
   } finally {
     close();

@@ -1,12 +1,11 @@
 // The form of an add-on's record: its version, its images, and where they come from.
 
-import type { TcpTimeoutSettings } from '../../spec/network/tcp-timeouts.ts';
 import type { PinnedVersions } from '../../spec/versions/pinned-versions.ts';
 import type { UpstreamRange } from '../../spec/versions/releases.ts';
 import type { BinaryRecipe, ImageRecipe, ManifestRecipe } from '../recipes/recipe-types.ts';
 
 /** The part of a ClusterSpec that decides which artifacts a cluster needs. */
-export interface ArtifactRequirements extends TcpTimeoutSettings {
+export interface ArtifactRequirements {
   readonly kubernetesVersion: string;
   readonly versions?: PinnedVersions;
   readonly monitoring?: { readonly enabled: boolean };

@@ -1,4 +1,4 @@
-import { extraCniPlugins, nodeExporter, requiredArtifacts, tuningPlugin, withFips } from '../../artifacts/catalog.ts';
+import { extraCniPlugins, nodeExporter, requiredArtifacts, withFips } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
 import { alteredFiles } from '../../cluster/findings/machine.ts';
@@ -10,17 +10,16 @@ import { hasCode } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { volumeExpiry } from '../../node/addons/local-path/volume-expiry.ts';
 import { pathsOf } from '../../node/catalogue.ts';
-import { runsThere } from '../../node/component.ts';
 import { appArmorProfile } from '../../node/containerd/apparmor.ts';
 import { containerd } from '../../node/containerd/containerd.ts';
 import { etcdFiles } from '../../node/control-plane/etcd-files.ts';
 import { BINARIES_STAMP, damagedBinaries, isUnitUnread, type MachineFacts } from '../../node/facts/facts.ts';
 import { containerShutdown, stopTimeouts } from '../../node/kubelet/shutdown.ts';
+import { lostNodes } from '../../node/network/lost-nodes/lost-nodes.ts';
 import { network } from '../../node/network/network.ts';
 import { podNetwork } from '../../node/network/pod-network.ts';
 import { serviceRetry } from '../../node/network/service-retry.ts';
 import { sourceFilter } from '../../node/network/source-filter.ts';
-import { tcpTimeouts } from '../../node/network/tcp-timeouts.ts';
 import { specOn } from '../../spec/settings/held-workers.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isNode } from '../../spec/types.ts';
@@ -34,7 +33,7 @@ import { registrySteps } from './registries.ts';
 import { putProgram } from './transfer/programs.ts';
 import { COPIES_AT_ONCE } from './transfer/stage.ts';
 
-const NETWORK = [network, podNetwork, sourceFilter, serviceRetry];
+const NETWORK = [network, podNetwork, sourceFilter, serviceRetry, lostNodes];
 const SHUTDOWN = [stopTimeouts, containerShutdown];
 
 /**
@@ -118,9 +117,7 @@ export function runsNodeOrMember(facts: MachineFacts): boolean {
 export function lacksSoftware(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
   const facts = observed.machines[machine.name]?.facts;
   if (!facts) return false;
-  const ofMachine = [missingBinaries, missingTuning, missingImages].flatMap((list): readonly unknown[] =>
-    list(spec, machine, facts),
-  );
+  const ofMachine = [missingBinaries, missingImages].flatMap((list): readonly unknown[] => list(spec, machine, facts));
   return missingExporter(spec, facts).length + ofMachine.length > 0;
 }
 
@@ -150,15 +147,9 @@ export function missingExporter(
   return monitoring.enabled && !isInstalled(facts, wanted) ? [...withFips([wanted], fips)] : [];
 }
 
-/** Separate from missingBinaries, because the CNI configuration that needs it changes before the rolls. */
-export function missingTuning(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
-  const wanted = tuningPlugin(spec);
-  return runsThere(tcpTimeouts, spec, machine) && !isInstalled(facts, wanted) ? [...withFips([wanted], spec.fips)] : [];
-}
-
 /** Separate from missingBinaries, because no component of the cluster runs them, so they need no roll. */
 export function missingCniPlugins(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
-  const wanted = isNode(machine) ? withFips(extraCniPlugins(spec), spec.fips) : [];
+  const wanted = isNode(machine) ? withFips(extraCniPlugins(spec.kubernetesVersion), spec.fips) : [];
   return wanted.filter((plugin) => !isInstalled(facts, plugin));
 }
 
@@ -174,7 +165,7 @@ export function cniPluginSteps(spec: ClusterSpec, observed: Observation, machine
 }
 
 /** Skips the step if no source has any of these optional plugins. */
-export function ifAvailable(plugins: readonly Artifact[], step: Step): Step {
+function ifAvailable(plugins: readonly Artifact[], step: Step): Step {
   return {
     ...step,
     run: async (ctx, tools) => {
@@ -190,7 +181,7 @@ const ETCD_BINARIES = ['etcd', 'etcdctl', 'etcdutl', 'kubeadm'];
 
 /** On control planes etcd runs from an image. */
 function needsBinary({ role }: MachineSpec, name: string): boolean {
-  if (name === 'node_exporter' || name === 'tuning') return false;
+  if (name === 'node_exporter') return false;
   if (role === 'etcd') return ETCD_BINARIES.includes(name);
   return role !== 'loadbalancer' && name !== 'etcd';
 }

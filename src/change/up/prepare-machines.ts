@@ -9,7 +9,7 @@ import { withHostKernelSteps } from '../files/host/kernel.ts';
 import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
 import type { RepairPhase, Step } from '../plan/step.ts';
 import { podRetrySteps } from '../pod-network/new-pods.ts';
-import { tcpTimeoutSteps } from '../pod-network/tcp-timeouts.ts';
+import { podSysctlSteps } from '../pod-network/pod-sysctls.ts';
 import { packageSteps } from '../software/packages.ts';
 import { permissionSteps } from '../software/permissions.ts';
 import { cniPluginSteps, softwareSteps } from '../software/software.ts';
@@ -41,7 +41,7 @@ function machineSteps(spec: ClusterSpec, observed: Observation, machine: Machine
     ]),
     ...componentSteps(input, [sshdOomPolicy]),
     ...cniPluginSteps(spec, observed, machine),
-    ...tcpTimeoutSteps(spec, observed, machine),
+    ...podSysctlSteps(input),
     ...podRetrySteps(spec, observed, machine),
     ...certificateSteps(spec, observed, machine),
     ...nodeTrustSteps(spec, observed, machine),

@@ -14,7 +14,6 @@ import { containerd } from '../../node/containerd/containerd.ts';
 import { kubelet } from '../../node/kubelet/kubelet.ts';
 import { podNetwork } from '../../node/network/pod-network.ts';
 import { podRetry } from '../../node/network/pod-retry.ts';
-import { tcpTimeouts } from '../../node/network/tcp-timeouts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type FoundCause, type Hosts, hostSettings, NO_HOSTS } from '../causes/host-settings.ts';
 import { fold } from '../fold.ts';
@@ -93,7 +92,7 @@ function evidenceFor(
   if (isDamagedStore(errors)) return damage;
   if (cause?.isNamed) return ofSetting;
   if (situation.layer !== 'runtime' && situation.layer !== 'kubelet' && isDamagedImage(errors)) return damage;
-  const altered = [containerd, kubelet, podNetwork, tcpTimeouts, podRetry].flatMap((one) => damageTo(input, one));
+  const altered = [containerd, kubelet, podNetwork, podRetry].flatMap((one) => damageTo(input, one));
   if (altered.length > 0 && !isOfStaticPod(situation)) return { place: 'managed-settings', found: altered };
   // Other evidence says what was probed, and only an error says why that failed.
   const error = situation.id === 'services-unreachable' ? undefined : placeOfError(input.facts, errors);

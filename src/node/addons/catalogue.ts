@@ -23,6 +23,7 @@ import { metricsServerObjects } from './metrics-server.ts';
 import { alertmanagerSecret } from './monitoring/alertmanager.ts';
 import { monitoringObjects } from './monitoring/index.ts';
 import { MONITORING_NAMESPACE } from './monitoring/names.ts';
+import { nodeWatch } from './node-watch.ts';
 import { refusePolicies } from './refuse-policies.ts';
 import { runtimeClasses } from './runtime-classes.ts';
 
@@ -138,6 +139,7 @@ export const ADDONS: readonly Addon[] = [
   clusterMesh,
   dns,
   access,
+  nodeWatch,
   taintHold,
   soleWriters,
   refusePolicies,

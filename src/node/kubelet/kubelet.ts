@@ -10,7 +10,6 @@ import {
 import { differsIn } from '../../spec/local-differences.ts';
 import { nodeAddresses } from '../../spec/network/dual-stack.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/network/ports.ts';
-import { RETRIES_SYSCTL } from '../../spec/network/tcp-timeouts.ts';
 import type { ConfigFields } from '../../spec/settings/component-settings.ts';
 import { SHARED_DISK_SETTINGS, shutdownDefaults, shutdownSeconds } from '../../spec/settings/kubelet-values.ts';
 import { nodeTimingsOf } from '../../spec/settings/node-timings.ts';
@@ -108,11 +107,11 @@ export function clusterKubeletConfiguration(spec: ClusterSpec): ConfigFields {
   return deepMerge(ownClusterConfiguration(spec), settingsOf(spec));
 }
 
-/** Lets a pod undo the short timeout. It stays with tcpTimeouts kernel, or the kubelet would end such pods. */
+/** Lets a pod give up on a peer outside the cluster sooner. Kubernetes counts only the keepalive sysctls as safe. */
 function withRetriesSysctl(spec: ClusterSpec, config: ConfigFields): ConfigFields {
   if (!spec.applicationFailover && !spec.tcpTimeouts) return config;
   const listed = [config.allowedUnsafeSysctls ?? []].flat();
-  return { ...config, allowedUnsafeSysctls: [...new Set([...listed, RETRIES_SYSCTL])] };
+  return { ...config, allowedUnsafeSysctls: [...new Set([...listed, 'net.ipv4.tcp_retries2'])] };
 }
 
 function ownClusterConfiguration(spec: ClusterSpec, ofMachine: ConfigFields = {}): ConfigFields {

@@ -88,7 +88,7 @@ export function* checkFailoverLimits({ spec, omitted }: SpecView): Iterable<Spec
     yield warning(path, message, `keep kube-proxy in a new cluster, or let clients retry (${guide})`);
   } else if (spec.networking?.cni === 'none' && wantsShortTcpTimeouts(spec)) {
     const message =
-      "with your own pod network, pods keep the kernel's TCP timeouts, and connections to a dead node hang for 15 minutes or more";
-    yield warning(path, message, `chain the CNI plugin tuning (${guide}), or write: tcpTimeouts: kernel`);
+      "with your own pod network, connections to a dead node's pods are not closed, and hang for 15 minutes or more";
+    yield warning(path, message, `give clients timeouts of their own (${guide}), and write: tcpTimeouts: kernel`);
   }
 }

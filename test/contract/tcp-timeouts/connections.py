@@ -2,8 +2,8 @@
 
 client pod - node (this namespace) - wire - server pod
 
-Standard input is JSON: the node's nftables rules, the plugin tuning and its configuration, and the case. With
-`host`, both ends are machines, and run that script instead of the plugin.
+Standard input is JSON: the node's nftables rules, the CNI plugin for a pod's rules, and the case. With `host`, both ends
+are machines, and run that script.
 """
 import concurrent.futures, ctypes, errno, json, os, pathlib, socket, subprocess, sys, threading, time
 
@@ -50,13 +50,9 @@ sh('ip netns exec wire nft -f -', '''table ip wire {
 for pod in ('client', 'server'):
     if 'host' in case:
         sh(f'ip netns exec {pod} sh -es /run/former-{pod}', case['host'])
-        continue
-    chained = {**case['plugin'], 'cniVersion': '1.0.0', 'name': 'test', 'prevResult': {'cniVersion': '1.0.0'}}
-    variables = f'CNI_COMMAND=ADD CNI_CONTAINERID={pod} CNI_NETNS=/run/netns/{pod} CNI_IFNAME=eth0 CNI_PATH=/'
-    sh(f'{variables} {case["tuning"]}', json.dumps(chained))
-    if pod == 'client' and 'podRules' in case:
-        pathlib.Path('/run/pod-rules').write_text(case['podRules'])
-        sh(f'export {variables}\n{case["podPlugin"]}', json.dumps(chained))
+if 'podRules' in case:
+    pathlib.Path('/run/pod-rules').write_text(case['podRules'])
+    sh(f'export CNI_COMMAND=ADD CNI_NETNS=/run/netns/client\n{case["podPlugin"]}', json.dumps({'prevResult': {}}))
 
 # The kernel ends the outage, so a busy host does not prolong it.
 FAULTS = {

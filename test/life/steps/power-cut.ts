@@ -69,7 +69,7 @@ export const powerCutUnwatched: Step = {
 };
 
 /** The host returns also after a failure, so that the step can be repeated. */
-async function withoutPower(host: string, work: (cutMs: number) => Promise<void>): Promise<void> {
+export async function withoutPower(host: string, work: (cutMs: number) => Promise<void>): Promise<void> {
   const leader = await kubectl([
     '-n',
     'kube-system',

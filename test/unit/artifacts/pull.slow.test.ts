@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { lazyBundle } from '../../../src/artifacts/bundle/open.ts';
 import { artifactFile, writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { artifactsDir } from '../../../src/artifacts/cache.ts';
-import { requiredArtifacts, tuningPlugin } from '../../../src/artifacts/catalog.ts';
+import { extraCniPlugins, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { listArtifacts, verifyArtifacts } from '../../../src/artifacts/list.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import type { Artifact } from '../../../src/artifacts/types.ts';
@@ -88,19 +88,16 @@ describe('pull', () => {
     expect(hint).toContain('install Go');
   });
 
-  it('does without tuning, which older bundles lack, unless cluster.yaml asks for it by name', async () => {
+  it('does without the CNI plugins that older bundles lack', async () => {
     const { ctx, events } = recordingContext();
     const sources = [fakeSource('bundle', ['kubelet', 'runc', 'coredns'])];
-    const pull = (tcpTimeouts?: string) => {
-      const wanted = [tuningPlugin({ kubernetesVersion: 'v1.36.3', tcpTimeouts }), ...BINARIES, ...pick('coredns')];
-      return pullArtifacts(ctx, wanted, { sources });
-    };
+    const wanted = [...extraCniPlugins('v1.36.3'), ...BINARIES, ...pick('coredns')];
+    const pull = () => pullArtifacts(ctx, wanted, { sources });
     for (const pulled of [await pull(), await pull()])
       expect(pulled.map(({ artifact }) => artifact.name)).toEqual(['kubelet', 'runc', 'coredns']);
     expect(events.filter(({ code }) => code === 'warning')).toMatchObject([
-      { data: { text: expect.stringContaining('continuing without short TCP timeouts') } },
+      { data: { text: expect.stringContaining('continuing without the CNI plugins for secondary networks') } },
     ]);
-    await expect(pull('short')).rejects.toMatchObject({ code: 'ARTIFACT_UNAVAILABLE' });
   });
 
   it('names the Debian packages when only a compiler or library is missing', async () => {

@@ -165,7 +165,7 @@ describe('the folders of src/', () => {
   it('name every file that they import with its suffix', () => {
     const without = SOURCES.flatMap((file) =>
       importsOf(file)
-        .filter(({ specifier }) => specifier.startsWith('.') && !/\.(tsx?|json|sh|awk|pl|lua|css)$/.test(specifier))
+        .filter(({ specifier }) => specifier.startsWith('.') && !/\.(tsx?|json|sh|awk|jq|pl|lua|css)$/.test(specifier))
         .map(({ specifier, line }) => `${file.path}:${line} ${specifier}`),
     );
     expect(without).toEqual([]);

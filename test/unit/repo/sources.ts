@@ -24,7 +24,7 @@ export function sourcesBelow(folder: string): readonly SourceFile[] {
 /** The paths of the scripts for machines and their libraries, from the top of the checkout. */
 export function scriptPaths(): readonly string[] {
   return readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => /\.(sh|awk|pl|lua)$/.test(name))
+    .filter((name) => /\.(sh|awk|jq|pl|lua)$/.test(name))
     .map((name) => `src/${name}`)
     .sort();
 }

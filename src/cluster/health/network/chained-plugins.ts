@@ -1,4 +1,4 @@
-// Whether pods get what quorate's chained CNI plugins give them. They work without it, so these are notes.
+// Whether pods get the retry rules from quorate's chained CNI plugin. They work without them, so these are notes.
 
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
@@ -7,13 +7,11 @@ import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { abbreviateNames, firstLine } from '../../../core/text.ts';
 import { throwIfAborted } from '../../../core/time/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
-import { type Component, runsThere } from '../../../node/component.ts';
+import { runsThere } from '../../../node/component.ts';
 import { CNI_DIR, NETWORK_NAMES } from '../../../node/network/chained-plugin.ts';
 import { POD_RETRY_SCRIPT_PATH, podRetry, podRetryScript } from '../../../node/network/pod-retry.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../../node/network/service-retry.ts';
-import { tcpTimeouts } from '../../../node/network/tcp-timeouts.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
-import { RETRIES_SYSCTL, SHORT_TCP_SYSCTLS, setsPodSysctls } from '../../../spec/network/tcp-timeouts.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { onMachines } from '../../advice/next-step.ts';
 import type { Finding } from '../../findings/finding.ts';
@@ -45,7 +43,7 @@ const nodesOf = (outputs: readonly NodeOutput[]): readonly string[] => outputs.m
 export async function podRetryNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Finding[]> {
   // flannel's pods use the rules of their node.
   if (fleet.spec.networking.former !== undefined) return [];
-  const outputs = await runWhere(ctx, fleet, observed, [podRetry], podRetryScript());
+  const outputs = await runWhere(ctx, fleet, observed, podRetryScript());
   const unchecked = failures(outputs, 'the retry rules of pods').map((title) => ({ ...RETRY, title }));
   const nodes = nodesOf(outputs.filter(({ lines }) => lines.length > 0));
   if (nodes.length === 0) return unchecked;
@@ -65,16 +63,15 @@ export async function displacedNetworkNotes(
   const script = renderScript(firstNetwork, {
     CNI_DIR,
     CHAINED_NETWORKS: Object.values(NETWORK_NAMES).join(' '),
-    TCP_RETRIES: setsPodSysctls(fleet.spec) ? (SHORT_TCP_SYSCTLS[RETRIES_SYSCTL] ?? '') : '',
   });
-  const outputs = await runWhere(ctx, fleet, observed, [podRetry, tcpTimeouts], script);
+  const outputs = await runWhere(ctx, fleet, observed, script);
   const displaced = outputs.filter(({ lines: [, state] }) => state === 'unchained' || state === 'unused');
   const notes = [...Map.groupBy(displaced, ({ lines: [network = ''] }) => network)].map(([network, same]): Finding => {
     const [name, ...path] = network.split(' ');
     const verb = same.some(({ lines: [, state] }) => state === 'unchained') ? 'do' : 'may';
     return {
       ...DISPLACED,
-      title: `${abbreviateNames(nodesOf(same))}: containerd uses the network ${name} of ${path.join(' ')}, so new pods ${verb} not get quorate's settings for fast failover`,
+      title: `${abbreviateNames(nodesOf(same))}: containerd uses the network ${name} of ${path.join(' ')}, so new pods ${verb} not get the retry rules`,
       command: onMachines(nodesOf(same).slice(0, 1), 'ls', '-l', CNI_DIR),
       kind: 'inspect',
     };
@@ -82,16 +79,10 @@ export async function displacedNetworkNotes(
   return [...notes, ...failures(outputs, 'the CNI configuration').map((title) => ({ ...DISPLACED, title }))];
 }
 
-/** On the Ready nodes that have one of the components. */
-function runWhere(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  components: readonly Component[],
-  script: string,
-): Promise<readonly NodeOutput[]> {
+/** On the Ready nodes whose pods get the retry rules. */
+function runWhere(ctx: Context, fleet: Fleet, observed: Observation, script: string): Promise<readonly NodeOutput[]> {
   const { spec } = fleet;
-  const nodes = readyNodes(spec, observed).filter((machine) => components.some((one) => runsThere(one, spec, machine)));
+  const nodes = readyNodes(spec, observed).filter((machine) => runsThere(podRetry, spec, machine));
   return mapLimit(nodes, PROBE_CONCURRENCY, async ({ name: node }): Promise<NodeOutput> => {
     try {
       const options = { timeoutMs: 20_000, allowFailure: true };

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the name and file of the CNI network that containerd uses, unless quorate's plugins are chained to it. A second
-# line has `chained` if its pods get them all the same, `unchained` if they do not, or `unused` without a pod.
+# Prints the name and file of the CNI network that containerd uses, unless quorate's plugin is chained to it. A second
+# line has `chained` if its pods get the retry rules all the same, `unchained` if they do not, or `unused` without a pod.
 set -eu
 export LC_ALL=C
 . lib/attached-pods.sh
@@ -15,19 +15,11 @@ name=$(jq -r .name "$first")
 case "$first $CHAINED_NETWORKS " in *.conflist*" $name "*) exit 0 ;; esac
 echo "$name $first"
 
-has_effect() {
-  if [ -n "$TCP_RETRIES" ]; then
-    in_attached_pod "$1" cat /proc/sys/net/ipv4/tcp_retries2 && [ "$output" = "$TCP_RETRIES" ]
-  elif lacks_retry_rules "$1"; then
-    return 1
-  fi
-}
-
 pods=$(attached_pods)
 state=unused
 while read -r netns network _; do
   [ "$network" = "$name" ] || continue
-  if has_effect "$netns"; then state=chained && break; fi
+  if ! lacks_retry_rules "$netns"; then state=chained && break; fi
   state=unchained
 done <<EOT
 $pods

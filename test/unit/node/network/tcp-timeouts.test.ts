@@ -1,49 +1,38 @@
 // tcpTimeouts: who gets them, and how a running cluster takes them.
 import { describe, expect, it } from 'vitest';
-import { extraCniPlugins } from '../../../../src/artifacts/catalog.ts';
 import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
 import { podRetrySteps } from '../../../../src/change/pod-network/new-pods.ts';
-import { tcpTimeoutSteps } from '../../../../src/change/pod-network/tcp-timeouts.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { componentsOn } from '../../../../src/node/catalogue.ts';
-import { filesOf } from '../../../../src/node/component.ts';
+import { componentsOn, pathsOf } from '../../../../src/node/catalogue.ts';
+import { filesOf, runsThere } from '../../../../src/node/component.ts';
 import { clusterKubeletConfiguration } from '../../../../src/node/kubelet/kubelet.ts';
+import { lostNodes } from '../../../../src/node/network/lost-nodes/lost-nodes.ts';
 import { POD_RETRY_SCRIPT_PATH } from '../../../../src/node/network/pod-retry.ts';
+import { podSysctls } from '../../../../src/node/network/pod-sysctls.ts';
 import { retryRules } from '../../../../src/node/network/retry-rules.ts';
 import { serviceRetry } from '../../../../src/node/network/service-retry.ts';
 import { DEFAULTS } from '../../../../src/spec/defaults.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
 import { demoSpec, renderClusterYaml } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
-import { SHORT_TCP_SYSCTLS } from '../../../../src/spec/network/tcp-timeouts.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { planned, withFacts } from '../../change/up/scenario.ts';
 import { machineOf, makeFacts } from '../helpers.ts';
 
-const TUNING = '/opt/cni/bin/tuning';
 const short = makeSpec({ overrides: { applicationFailover: 'fast' } });
 const kernel = makeSpec({ overrides: { applicationFailover: 'fast', tcpTimeouts: 'kernel' } });
 const titlesOn = (spec: ClusterSpec, observed: Parameters<typeof planned>[1]) =>
   planned(spec, observed).flatMap(({ machine, title }) => (machine === 'w1' ? title : []));
 
-it('outlast an outage of 10 s, and end within 30 s', () => {
-  const value = (name: string) => Number(SHORT_TCP_SYSCTLS[`net.ipv4.tcp_${name}`] ?? 9);
-  const retransmission = (number: number) => 0.2 * (2 ** number - 1);
-  expect(retransmission(value('retries2'))).toBeGreaterThan(12);
-  expect(retransmission(value('retries2') + 1)).toBeLessThan(29);
-  expect((value('keepalive_probes') - 1) * value('keepalive_intvl')).toBeGreaterThan(12);
-  expect(value('keepalive_time') + value('keepalive_probes') * value('keepalive_intvl')).toBeLessThan(29);
-});
-
-it('need the plugin only where they apply', () => {
+it('need the watch for lost nodes on workers, and API servers need it without them', () => {
   const own = { ...short, networking: { ...short.networking, cni: 'none' } } as const;
   const alone = makeSpec({ overrides: { tcpTimeouts: 'short' } });
-  const needs = [demoSpec(), alone, kernel, makeSpec(), own].map((spec) =>
-    extraCniPlugins(spec).every(({ name }) => name !== 'tuning'),
+  const hosts = [short, alone, kernel, makeSpec(), own].map((spec) =>
+    ['cp1', 'w1'].filter((name) => runsThere(lostNodes, spec, machineOf(spec, name))).join(),
   );
-  expect(needs).toEqual([true, true, false, false, false]);
+  expect(hosts).toEqual(['cp1,w1', 'cp1,w1', 'cp1', 'cp1', '']);
 });
 
 it("let a pod set its own retries, beside the user's unsafe sysctls", () => {
@@ -59,47 +48,24 @@ it('stay off in an exported cluster.yaml', () => {
 });
 
 describe('a running cluster', () => {
-  const withoutPlugin = async () =>
-    withFacts(await healthyCluster(kernel), 'w1', ({ binaries: { [TUNING]: _, ...binaries } }) => ({ binaries }));
-
-  it('gets the plugin before its configuration, outside any roll, and is told about its pods', async () => {
-    const before = await withoutPlugin();
-    expect(titlesOn(short, before)).toEqual([
-      'write retry rules for Services (1 file), restart quorate-service-retry',
-      'install 1 binary (tuning)',
-      expect.stringContaining('write TCP timeouts for pods (4 files)'),
+  it('gets and loses the watch outside any roll', async () => {
+    expect(titlesOn(short, await healthyCluster(kernel))).toEqual([
+      expect.stringMatching(/^write network rules \(4 files\), .*quorate-lost-nodes$/),
     ]);
-    const step = tcpTimeoutSteps(short, before, machineOf(short, 'w1')).at(-1);
-    expect(await step?.explain?.(silentContext(), {} as Toolbox)).toEqual([
-      { warning: expect.stringContaining('running pods keep their TCP timeouts') },
-    ]);
-  });
-
-  it('is left as it is while no source has the plugin', async () => {
-    const steps = tcpTimeoutSteps(short, await withoutPlugin(), machineOf(short, 'w1'));
-    // Without a fleet, a step that touched the machine would throw.
-    const tools = { artifacts: async () => [] } as unknown as Toolbox;
-    expect(await Promise.all(steps.map(({ run }) => run(silentContext(), tools)))).toEqual([undefined, undefined]);
-  });
-
-  it('loses the configuration and keeps the plugin', async () => {
     expect(titlesOn(kernel, await healthyCluster(short))).toEqual([
-      'write retry rules for Services (1 file), restart quorate-service-retry',
-      'remove quorate-tcp-timeouts',
+      expect.stringMatching(/restart quorate-service-retry, remove quorate-lost-nodes$/),
     ]);
   });
 
-  it('gets a deleted plugin back, with or without the timeouts', async () => {
-    const titles = async (spec: ClusterSpec) =>
-      titlesOn(
-        spec,
-        withFacts(await healthyCluster(spec), 'w1', ({ binaries: { [TUNING]: _, ...binaries } }) => ({
-          binaries,
-          deletedBinaries: [TUNING],
-        })),
-      );
-    expect(await titles(short)).toEqual(['install 1 binary (tuning)']);
-    expect(await titles(kernel)).toEqual(['install 1 binary (tuning)']);
+  it.each([
+    ['all files', pathsOf(podSysctls)],
+    ['the unit, after an interrupted run', pathsOf(podSysctls).slice(-1)],
+  ])("loses an earlier version's sysctls of pods while it has %s", async (_what, paths) => {
+    const before = withFacts(await healthyCluster(short), 'w1', ({ files }) => {
+      const file = Object.values(files)[0] ?? expect.fail('no file');
+      return { files: { ...files, ...Object.fromEntries(paths.map((path) => [path, file])) } };
+    });
+    expect(titlesOn(short, before)).toEqual(["give pods the kernel's TCP timeouts, remove quorate-tcp-timeouts"]);
   });
 });
 
@@ -161,7 +127,7 @@ it.each([
   ['flannel', []],
   ['cilium', []],
   ['cilium\n    cilium: { kubeProxyReplacement: true }', [expect.stringMatching(/not retried.*lease/)]],
-  ['none', [expect.stringContaining("pods keep the kernel's TCP timeouts")]],
+  ['none', [expect.stringContaining('are not closed')]],
 ])('validate says what a fast failover with cni %j does not get', (cni, messages) => {
   const { warnings } = parseSpec(`${renderClusterYaml()}  networking:\n    cni: ${cni}\n  applicationFailover: fast\n`);
   expect(warnings.filter(({ path }) => path === 'spec.networking.cni').map(({ message }) => message)).toEqual(messages);

@@ -8,9 +8,9 @@ import { apiServerExtraFlags } from '../../../../src/node/control-plane/kube-api
 import { controllerManagerExtraFlags } from '../../../../src/node/control-plane/leader-elected.ts';
 import { kubeletConfiguration } from '../../../../src/node/kubelet/kubelet.ts';
 import { nodeLabels, nodeTaints } from '../../../../src/node/kubelet/node-labels.ts';
+import { PROBES } from '../../../../src/node/network/lost-nodes/lost-nodes.ts';
 import { demoSpec } from '../../../../src/spec/init.ts';
 import { NODE_EXPORTER_PORT } from '../../../../src/spec/network/ports.ts';
-import { RETRIES_SYSCTL, SHORT_TCP_SYSCTLS } from '../../../../src/spec/network/tcp-timeouts.ts';
 import { nodeLossOf } from '../../../../src/spec/settings/node-timings.ts';
 import { controlPlanes, type Taint } from '../../../../src/spec/types.ts';
 import { page, section, yamlBlocks } from '../../../helpers/manual/pages.ts';
@@ -62,7 +62,7 @@ it.each([
   ['systemd units', `port ${NODE_EXPORTER_PORT}`],
   ['kube-proxy', code(/KubeProxyConfiguration.*?mode: (\w+)/.exec(addons)?.[1])],
   ['DNS', addons.includes('"coredns-node"') ? 'one on each node' : 'two CoreDNS pods'],
-  ['TCP in pods', `\`tcp_retries2\` ${SHORT_TCP_SYSCTLS[RETRIES_SYSCTL]}`],
+  ['connections to a dead node', `for ${PROBES.MISSES_FOR_PODS} s`],
   ['HTTP/2 connections', `1 in ${figure(1 / Number(flags['goaway-chance']))} requests`],
 ])('%s: %s', (topic, value) => {
   expect(ours(topic)).toContain(value);

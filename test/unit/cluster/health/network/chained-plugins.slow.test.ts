@@ -39,13 +39,11 @@ function onNode(...lines: readonly string[]) {
   return inNamespaces(script.replace(/\/(etc|opt|var\/lib|usr\/local)\//g, '/run$&'));
 }
 
-function notesOf(read: typeof podRetryNotes, lines: readonly string[], changes: Partial<ClusterSpec> = {}) {
+function notesOf(read: typeof podRetryNotes, lines: readonly string[]) {
   const exec = (_ctx: unknown, argv: readonly string[]) => onNode(...lines, shellJoin(argv));
-  return read(
-    silentContext(),
-    { spec: { ...spec, ...changes }, machine: () => ({ exec }) } as unknown as Fleet,
-    observed,
-  ).then((all) => all.map(noteOf));
+  return read(silentContext(), { spec, machine: () => ({ exec }) } as unknown as Fleet, observed).then((all) =>
+    all.map(noteOf),
+  );
 }
 
 const canRun =
@@ -87,19 +85,16 @@ describe.skipIf(!canRun)('pods without the retry rules', () => {
 describe.skipIf(!canRun)('another CNI network', () => {
   const MULTUS = network('00-multus.conf', 'multus-cni-network');
   const WEB = pod('web', 'multus-cni-network');
-  const tuned = (name: string) => `ip netns exec cni-${name} sysctl -qw net.ipv4.tcp_retries2=6`;
 
-  it.each<[string, string[], RegExp, Partial<ClusterSpec>?]>([
-    ['that skips the plugins', [MULTUS, WEB, pod('old'), tuned('old')], /^cp1: .*00-multus.conf, so new pods do not/],
+  it.each<[string, string[], RegExp]>([
+    ['that skips the plugin', [MULTUS, WEB, pod('old'), plugin('old')], /^cp1: .*00-multus.conf, so new pods do not/],
     ['without pods', [MULTUS], /network multus-cni-network of .* may not/],
-    ['that runs the plugins', [MULTUS, WEB, tuned('web')], /^$/],
-    ['that skips the only plugin', [MULTUS, WEB], /do not/, { tcpTimeouts: 'kernel' }],
-    ['that runs the only plugin', [MULTUS, WEB, plugin('web')], /^$/, { tcpTimeouts: 'kernel' }],
+    ['that runs the plugin', [MULTUS, WEB, plugin('web')], /^$/],
     ['that sorts later', [network('70-multus.conflist', 'multus'), network('100-crio.conflist', 'crio')], /^$/],
     ['that was set aside', [network('00-multus.conf.cilium_bak', 'multus')], /^$/],
     ['with a damaged file', [write('/etc/cni/net.d/00-cni.conf', '{')], /cannot check the CNI configuration/],
-  ])('%s', async (_what, lines, expected, changes = {}) => {
-    const notes = await notesOf(displacedNetworkNotes, lines, changes);
+  ])('%s', async (_what, lines, expected) => {
+    const notes = await notesOf(displacedNetworkNotes, lines);
     expect(notes.map(({ text }) => text).join('\n')).toMatch(expected);
   });
 });
