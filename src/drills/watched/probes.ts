@@ -22,7 +22,7 @@ export interface WatchPlan {
   readonly watches: readonly ResolvedWatch[];
   /** The node that connects to Services. */
   readonly node: string;
-  /** The address of the drill's pod on that node. Kept connections start there, so their node treats them as a pod's. */
+  /** The address of the drill's pod on that node. Kept connections start there, and so end as a pod's do. */
   readonly pod?: string;
 }
 

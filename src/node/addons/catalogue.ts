@@ -12,6 +12,7 @@ import { clusterMesh } from './cilium/mesh.ts';
 import { refuseHttpRules } from './cilium/refusals/admission.ts';
 import { podNetworkOf } from './cni.ts';
 import { corednsObjects, NODE_DNS } from './coredns.ts';
+import { nodeWatch } from './eviction/node-watch.ts';
 import { soleWriters } from './eviction/sole-writers.ts';
 import { taintHold } from './eviction/taint-hold.ts';
 import { FLANNEL_STANDBY } from './flannel/standby.ts';
@@ -23,7 +24,6 @@ import { metricsServerObjects } from './metrics-server.ts';
 import { alertmanagerSecret } from './monitoring/alertmanager.ts';
 import { monitoringObjects } from './monitoring/index.ts';
 import { MONITORING_NAMESPACE } from './monitoring/names.ts';
-import { nodeWatch } from './node-watch.ts';
 import { refusePolicies } from './refuse-policies.ts';
 import { runtimeClasses } from './runtime-classes.ts';
 

@@ -18,7 +18,7 @@ const NAME = 'sessions';
 const SLOWLY = { everyMs: 1_000 };
 const CALLS = 4;
 
-/** Each line of output names a session that has ended, and the time. Without keepalive, the kernel would never end `waiting`. */
+/** A line of output names a session that has ended, and the time. The kernel would never end `waiting`. */
 const SESSIONS = `session() { echo "$2" | psql 'host=${DATABASE} user=postgres keepalives=0' -qAt >/dev/null 2>&1; echo "$1 $EPOCHREALTIME"; }
 session busy 'select where false \\watch 0.2' &
 session waiting 'select pg_sleep(3600)' &

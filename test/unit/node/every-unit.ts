@@ -1,6 +1,7 @@
 // Every service that quorate writes or configures, with its drop-ins.
 
 import { CATALOGUE } from '../../../src/node/catalogue.ts';
+import { podSysctls } from '../../../src/node/network/pod-sysctls.ts';
 import { UNITS_DIR } from '../../../src/node/paths.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
@@ -23,9 +24,12 @@ const SPECS: readonly ClusterSpec[] = [
 const serviceOf = (path: string): string | undefined =>
   new RegExp(`^${UNITS_DIR}/([^/]+\\.service)(\\.d/|$)`).exec(path)?.[1];
 
+/** quorate only removes the files of podSysctls. */
+const WRITTEN = CATALOGUE.filter((component) => component !== podSysctls);
+
 /** nftables.service and ssh.service are the host's: quorate neither starts nor stops them. */
 export const SERVICES: readonly string[] = [
-  ...new Set(CATALOGUE.flatMap(({ files }) => files.flatMap(({ path }) => serviceOf(path) ?? []))),
+  ...new Set(WRITTEN.flatMap(({ files }) => files.flatMap(({ path }) => serviceOf(path) ?? []))),
 ].filter((name) => !['nftables.service', 'ssh.service'].includes(name));
 
 /** The text of the service on each kind of machine that has it. */

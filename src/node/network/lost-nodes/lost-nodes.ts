@@ -1,4 +1,4 @@
-// A dead machine sends no reset, so each node closes its connections to a lost node's pods (docs/adr/0027-node-timings.md).
+// A dead machine sends no reset, so each node closes its connections to a lost node (docs/adr/0027-node-timings.md).
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../../pki/names.ts';
 import {
   API_SERVER_PORT,

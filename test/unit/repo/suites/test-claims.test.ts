@@ -23,7 +23,7 @@ function codeOf({ name, path }: Test): string {
 function columnOf(test: Test): string {
   if (test.suite === 'adopt') return 'adopted';
   if (test.suite === 'vm') return 'vm';
-  return SUITES[test.suite]?.hasSite || /support\/hosts\/(ssh-hosts|rack|site)\.ts/.test(codeOf(test))
+  return SUITES[test.suite]?.hasSite || /support\/hosts\/(ssh-hosts|volume-hosts|rack|site)\.ts/.test(codeOf(test))
     ? 'ssh'
     : 'local';
 }

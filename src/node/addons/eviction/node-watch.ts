@@ -1,7 +1,7 @@
 // The watch for lost nodes uses the kubelet's credentials, with which a node may read only its own Node.
-import type { KubeObject } from '../object.ts';
-import type { Addon } from './addon.ts';
-import { clusterRole, clusterRoleBinding } from './rbac.ts';
+import type { KubeObject } from '../../object.ts';
+import type { Addon } from '../addon.ts';
+import { clusterRole, clusterRoleBinding } from '../rbac.ts';
 
 const NAME = 'quorate:watch-nodes';
 
