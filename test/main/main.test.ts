@@ -210,10 +210,8 @@ describe('a cluster of three control planes and two workers', () => {
 
     const { volumes } = JSON.parse((await mustRun([...removal, '--confirm', 'default/keeper'])).stdout);
     // The drain has deleted the pod that tied the keeper's volume to w2.
-    expect(volumes).toMatchObject([
-      { claim: 'default/ledger', data: 'moved' },
-      { claim: 'default/keeper', data: 'moved' },
-    ]);
+    const fates = volumes.map(({ claim, data }: Readonly<Record<string, string>>) => `${claim} ${data}`);
+    expect(fates.sort()).toEqual(['default/keeper moved', 'default/ledger moved']);
     expect(await read('w1')).toBe('kept\nkept');
   });
 
