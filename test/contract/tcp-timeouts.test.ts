@@ -178,9 +178,9 @@ it.concurrent.each([
     await next('open');
     const drop = 'table ip dead { chain input { type filter hook input priority 0; policy drop; }; }';
     await execa('nsenter', ['--target', String(pid), '--net', 'nft', drop]);
-    await next('waiting');
     const inPod = ['--target', String(pid), '--mount', '--net', 'ip', 'netns', 'exec', 'cni-pod'];
     if (isClosed) await execa('nsenter', [...inPod, 'ss', '-Kt', 'dst', '192.0.2.1']);
+    else await next('waiting');
     expect(await next('failed', 'hung')).toBe(expected);
   } finally {
     close();
