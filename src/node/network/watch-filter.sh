@@ -1,7 +1,7 @@
 #!/bin/sh
 # Attaches the source filter again whenever a tc filter or qdisc is deleted. Cilium deletes all ingress filters of an
 # interface that has lost its addresses or routes, and later restores only its own.
-# Argument: the script that attaches the filter. Each run reads it anew, so that it has the latest sources.
+# Argument: the script that attaches the filter. Each run reads it again, so that it has the latest sources.
 . lib/inner-interfaces.sh
 PATH=$PATH:/usr/sbin:/sbin
 filter=$1

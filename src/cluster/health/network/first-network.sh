@@ -1,6 +1,6 @@
 #!/bin/sh
 # Prints the name and file of the CNI network that containerd uses, unless quorate's plugin is chained to it. A second
-# line has `chained` if its pods get the retry rules all the same, `unchained` if they do not, or `unused` without a pod.
+# line has `chained` if its pods have the retry rules, `unchained` if they do not, or `unused` without a pod.
 set -eu
 export LC_ALL=C
 . lib/attached-pods.sh

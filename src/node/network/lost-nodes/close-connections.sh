@@ -1,7 +1,8 @@
 #!/bin/sh
 # Written by quorate. Closes TCP connections to a lost node and its pods, also those that go through a Service.
-# Arguments: SCOPE UPTIME NETWORK... A connection stays open if it has received a packet since this machine had that uptime.
-# SCOPE is `api-server`, `idle-api-server` (without connections that have unacknowledged data), or `all`, which adds the pods.
+# Arguments: SCOPE UPTIME NETWORK... A connection stays open if it has received a packet since that uptime of this
+# machine. SCOPE is `api-server`, `idle-api-server` (without connections that have unacknowledged data), or `all`,
+# which adds the connections of pods.
 set -u
 export CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true
 scope=$1 since=$2
@@ -19,7 +20,7 @@ cilium_connections() {
 
 # A namespace starts with the uptime, because ss counts the idle time of a socket back from that moment.
 describe() {
-  conntrack -L -p tcp --dst-nat 2> /dev/null
+  conntrack -L -p tcp --dst-nat 2> /dev/null || echo 'conntrack failed, so connections through Services stay open' >&2
   echo "netns /proc/$$/ns/net $(cat /proc/uptime)"
   ss -HOtnip state synchronized "not sport = :$API_SERVER_PORT" | grep -F '(("kube-apiserver",'
   [ "$scope" = all ] || return 0
@@ -27,7 +28,8 @@ describe() {
   for netns in /run/netns/cni-*; do
     read -r uptime < /proc/uptime
     echo "netns $netns $uptime"
-    nsenter "--net=$netns" sh -c 'conntrack -L -p tcp --src-nat; ss -HOtni state synchronized' 2> /dev/null
+    nsenter "--net=$netns" sh -c 'conntrack -L -p tcp --src-nat && ss -HOtni state synchronized' 2> /dev/null ||
+      [ ! -e "$netns" ] || echo "cannot list the sockets of $netns, so they stay open" >&2
   done
 }
 

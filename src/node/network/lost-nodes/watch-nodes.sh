@@ -35,7 +35,7 @@ round() {
   echo tick
 }
 
-# Probes each node that has just missed a probe, and a few others in turn, so that the cost does not grow with the cluster.
+# Probes each node that has just missed a probe, and a few others in turn, so a large cluster costs no more.
 start_round() {
   local names=("${!address[@]}") name n
   awaited=()
