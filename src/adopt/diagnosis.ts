@@ -1,7 +1,7 @@
 // What `quorate diagnose` finds in a cluster, as findings of its adoption.
 
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
-import type { Situation } from '../cluster/findings/finding.ts';
+import type { PublishedSituation } from '../cluster/findings/views.ts';
 import { inspectCluster } from '../cluster/observe/inspect-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import { hasReadApi, type Observation } from '../cluster/observed.ts';
@@ -40,7 +40,7 @@ export function findingsOfDiagnosis(spec: ClusterSpec, observed: Observation): r
 }
 
 /** Scripts know some situations by the report's own names. */
-function reportedId({ id, machine }: Situation, { kube }: Observation): string {
+function reportedId({ id, machine }: PublishedSituation, { kube }: Observation): string {
   if (id === 'etcd-stuck-learner') return 'member-learner';
   if (id === 'etcd-member-lost') return machine === undefined ? 'member-without-node' : 'member-down';
   const isUnready = ifPresent(kube)?.nodes.some(({ name, ready }) => name === machine && !ready);

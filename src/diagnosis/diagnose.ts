@@ -36,7 +36,7 @@ import { gatherAll } from './gather/gather.ts';
 import { judge } from './judge.ts';
 import { type RecentEvent, recentEvents } from './reports/history.ts';
 
-export interface Diagnosis extends MachineExamination {
+export interface Diagnosis extends Pick<MachineExamination, 'checks'> {
   readonly cluster: string;
   readonly situations: readonly PublishedSituation[];
   /** Failed health conditions, whether a situation explains them or not. */

@@ -4,6 +4,7 @@ import { refusePkiConflicts } from '../change/certificates/certificates.ts';
 import { refuseImpossibleChanges } from '../change/engine/guards/guard.ts';
 import { inspectWith } from '../cluster/advice/next-step.ts';
 import type { Situation } from '../cluster/findings/finding.ts';
+import { machineOf } from '../cluster/findings/where.ts';
 import { brokenPaths } from '../cluster/health/network/paths.ts';
 import type { PathFault } from '../cluster/network/path-faults.ts';
 import type { Observation } from '../cluster/observed.ts';
@@ -36,7 +37,9 @@ export function evaluateExamination(
     return { situations: situationsOf(spec, observed), checks: [] };
   const checks = machineProblems({ spec, observed: probed });
   const blocked = blockedMembers(spec, observed, probed, checks);
-  const others = faults.filter(({ from, to }) => !blocked.some(({ machine }) => machine === from || machine === to));
+  const others = faults.filter(
+    ({ from, to }) => !blocked.some((one) => machineOf(one) === from || machineOf(one) === to),
+  );
   const found = situationsOf(spec, observed, [...blocked, ...brokenPaths(observed, others)]);
   // These have situations of their own.
   const isKnown = ({ id }: MachineResult) =>
@@ -82,12 +85,11 @@ function blockedMembers(
         title: `the etcd member of ${name} is cut off from ${more.length === 0 ? other : 'the others'}`,
         found: own.map(({ from, to }) => `${from} does not reach port ${ETCD_PEER_PORT} of ${to}`),
         breaks: 'etcd-members',
-        on: [name],
+        layer: 'host',
+        where: more.length === 0 ? { machine: name, machines: ends, seenOn: [name] } : name,
         kind: 'inspect',
         does: `shows its firewall; ${check?.fix ?? 'open the port between the machines'}`,
         command: `quorate machine exec ${name} -- nft list ruleset`,
-        machine: name,
-        ...(more.length === 0 && { machines: ends }),
       },
     ];
   });

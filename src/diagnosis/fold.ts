@@ -32,8 +32,8 @@ export function foldInTurn(situations: readonly Situation[], rules: readonly Cau
 }
 
 export function titlesOf(symptoms: readonly Situation[]): readonly string[] {
-  return symptoms.flatMap(({ title, isEvidence, consequences = [] }) => [
-    ...(isEvidence ? [] : [title]),
+  return symptoms.flatMap(({ title, isUnlisted, consequences = [] }) => [
+    ...(isUnlisted ? [] : [title]),
     ...consequences,
   ]);
 }

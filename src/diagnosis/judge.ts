@@ -4,7 +4,6 @@ import { type CheckedCondition, evaluate, runChecks } from '../cluster/findings/
 import {
   type Finding,
   failing,
-  machinesOf,
   type Severity,
   type Situation,
   type SituationId,
@@ -20,6 +19,7 @@ import {
   type PublishedSituation,
   publish,
 } from '../cluster/findings/views.ts';
+import { machinesOf } from '../cluster/findings/where.ts';
 import { CHECKS, HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import type { ObservedRun } from '../cluster/view/run.ts';
 import type { ClusterSpec } from '../spec/types.ts';
@@ -42,7 +42,7 @@ import { situationsOf } from './situations.ts';
 import { remainingProblems, unexplainedProblems } from './unexplained.ts';
 
 /** `findings` is the result. Conditions, situations, problems and notes are views of it. */
-export interface Judgement extends MachineExamination {
+export interface Judgement extends Pick<MachineExamination, 'checks'> {
   readonly situations: readonly PublishedSituation[];
   /** The most urgent first. What follows from another finding is folded into that one. */
   readonly findings: readonly Finding[];
@@ -61,16 +61,14 @@ export interface Judgement extends MachineExamination {
 export type Faults = MachineExamination & Pick<Judgement, 'unexplained' | 'suspects' | 'run'>;
 
 export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
-  const { situations, checks, unexplained, suspects, run } = withLiveRun(
-    spec,
-    evidence.observed,
-    faultsIn(spec, evidence),
-  );
+  const { situations, checks, unexplained, suspects, run } = findFaults(spec, evidence);
   const bare = unexplained.map(({ condition, text, machines }) => failing(condition, text, machines));
   // No other fault waits for a backup.
   const isLast = ({ id }: Finding) => id === 'backups-failing';
+  const isFirst = ({ layer }: Finding) => layer === 'operation';
   const findings = bySeverity([
-    ...situations.filter((one) => !isLast(one)),
+    ...situations.filter(isFirst),
+    ...situations.filter((one) => !isFirst(one) && !isLast(one)),
     ...bare,
     ...situations.filter(isLast),
     ...notesDuringRun(evidence.observed, withoutRepeatedRun(situations, milderIn(spec, evidence, situations))),
@@ -111,6 +109,10 @@ function milderIn(spec: ClusterSpec, evidence: Evidence, situations: readonly Si
     ...(evidence.probes?.heldPods ?? []),
     ...kills,
   ]);
+}
+
+export function findFaults(spec: ClusterSpec, evidence: Evidence): Faults {
+  return withLiveRun(spec, evidence.observed, faultsIn(spec, evidence));
 }
 
 function faultsIn(spec: ClusterSpec, evidence: Evidence): Faults {

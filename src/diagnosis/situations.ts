@@ -1,8 +1,10 @@
 // Which of the checks' faults are reported, and which follow from others.
 
 import { runChecks } from '../cluster/findings/condition.ts';
-import { broken, type Situation, type Stage } from '../cluster/findings/finding.ts';
+import { broken, type Situation } from '../cluster/findings/finding.ts';
+import { isBelow, type Layer } from '../cluster/findings/layers.ts';
 import { isSituation } from '../cluster/findings/views.ts';
+import { machineOf } from '../cluster/findings/where.ts';
 import { memberLog } from '../cluster/health/etcd/quorum.ts';
 import { unfinishedRun } from '../cluster/health/etcd/rewinds.ts';
 import { CHECKS } from '../cluster/health/health.ts';
@@ -13,21 +15,18 @@ import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { blockedWrites, deletedObjects, editedObjects } from './causes/api-objects.ts';
 import { hardwareCauses } from './causes/hardware.ts';
-import { knownFaults, lowestLayers } from './causes/layers.ts';
+import { hostFaults, lowestLayers } from './causes/layers.ts';
 import { fold, foldInTurn } from './fold.ts';
 
-/**
- * All current situations, the most serious first. `known`: causes that other checks have found. A known cause hides its
- * symptoms on that machine, because fixing the symptoms would not help.
- */
+/** All current situations, the most serious first. `probed`: what probes between machines have found. */
 export function situationsOf(
   spec: ClusterSpec,
   observed: Observation,
-  known: readonly Situation[] = [],
+  probed: readonly Situation[] = [],
 ): readonly Situation[] {
-  const found = findSituations(spec, observed, known);
+  const found = findSituations(spec, observed, probed);
   return foldInTurn(
-    fold(found, lowestLayers(found)).map(({ isEvidence: _, ...one }) => one),
+    fold(found, lowestLayers(found)).map(({ isUnlisted: _, ...one }) => one),
     [
       (all) => hardwareCauses(spec, all),
       (all) => blockedWrites(observed, all),
@@ -37,37 +36,40 @@ export function situationsOf(
   );
 }
 
-function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Situation[] {
+/** The faults that are worth reporting. A fault in one of the lowest layers makes the others meaningless. */
+function findSituations(spec: ClusterSpec, observed: Observation, probed: readonly Situation[]): readonly Situation[] {
   const { life, leader } = clusterView(spec, observed);
   if (life === 'new' || blockingRewind(observed)) return unfinishedRun(spec, observed);
-  const all = runChecks(CHECKS, spec, observed).filter(isSituation);
-  const at = (stage: Stage | undefined) => all.filter((one) => one.stage === stage);
-  if (at('alone').length > 0) return at('alone').slice(0, 1);
-  const causes = [...at('root'), ...known].map((cause): Situation => ({ ...cause, layer: 'machine' }));
-  if (leader === undefined) return withoutLeader(spec, observed, at('no-leader'), causes, at('below-etcd'));
-  const others = [...at('below-etcd'), ...at(undefined)];
-  return fold([...causes, ...others], knownFaults(causes, others));
+  const all = [...runChecks(CHECKS, spec, observed).filter(isSituation), ...probed];
+  const at = (layer: Layer) => all.filter((one) => one.layer === layer);
+  const [operations, [alone], hosts] = [at('operation'), at('cluster'), at('host')];
+  if (alone !== undefined) return [...operations, alone];
+  const belowEtcd = all.filter(({ isBelowEtcd }) => isBelowEtcd);
+  if (leader === undefined) return [...operations, ...withoutLeader(spec, observed, at('quorum'), hosts, belowEtcd)];
+  const others = [...belowEtcd, ...all.filter((one) => !one.isBelowEtcd && !isBelow(one, 'machine'))];
+  return fold([...operations, ...hosts, ...others], hostFaults(hosts, others));
 }
 
+/** `lost`: the findings about the quorum. A fault of a member's host, or of what starts etcd, replaces them. */
 function withoutLeader(
   spec: ClusterSpec,
   observed: Observation,
   lost: readonly Situation[],
-  causes: readonly Situation[],
+  hosts: readonly Situation[],
   below: readonly Situation[],
 ): readonly Situation[] {
-  if (causes.some(({ id }) => id === 'up-refused') && !isOurs(spec, 'etcd')) return causes;
+  if (hosts.some(({ id }) => id === 'up-refused') && !isOurs(spec, 'etcd')) return hosts;
   // Starting members does not help if a known cause keeps them down.
-  if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...causes];
-  const isOnMember = ({ machine }: Situation) =>
-    machine === undefined || etcdMachines(spec).some(({ name }) => name === machine);
+  if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...hosts];
+  const isOnMember = (one: Situation) =>
+    machineOf(one) === undefined || etcdMachines(spec).some(({ name }) => name === machineOf(one));
   // They do not explain etcd's own conditions, so `diagnose` still reports the lost quorum.
   const stoppingApi = (one: Situation): Situation =>
     isOnMember(one) ? { ...one, covers: [...(one.covers ?? []), ...broken('api-servers')] } : one;
-  if (causes.some(isOnMember)) return causes.map(stoppingApi);
-  if (below.some((one) => !one.isContained && isOnMember(one))) return [...below.map(stoppingApi), ...causes];
+  if (hosts.some(isOnMember)) return hosts.map(stoppingApi);
+  if (below.some((one) => !one.isContained && isOnMember(one))) return [...below.map(stoppingApi), ...hosts];
   const down =
     etcdMachines(spec).find(({ name }) => observed.machines[name]?.facts?.running.includes('etcd') === false) ??
     etcdMachines(spec)[0];
-  return [...lost.map((one) => ({ ...one, ...(down && memberLog(observed, down)) })), ...causes, ...below];
+  return [...lost.map((one) => ({ ...one, ...(down && memberLog(observed, down)) })), ...hosts, ...below];
 }

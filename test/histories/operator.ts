@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 import { splitCommandLine } from '../../src/change/files/by-hand/translate.ts';
-import type { Situation } from '../../src/cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../src/cluster/findings/views.ts';
 import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import type { Writer } from '../support/clients/creating-client.ts';
 import { interrupt } from '../support/faults/interrupt.ts';
@@ -51,7 +51,7 @@ async function diagnose(cluster: Cluster): Promise<Diagnosis> {
 }
 
 /** Waits until `diagnose` knows what to do. */
-export function firstAdvice(cluster: Cluster): Promise<Situation> {
+export function firstAdvice(cluster: Cluster): Promise<PublishedSituation> {
   return until('diagnose names a situation', async () => (await diagnose(cluster)).situations[0], { everyMs: 3_000 });
 }
 
@@ -59,7 +59,7 @@ export function firstAdvice(cluster: Cluster): Promise<Situation> {
 const wordsOf = (command: string): readonly string[] => splitCommandLine(command).slice(1);
 
 /** A machine that is still booting may not respond, but no command may be wrong. */
-export async function show(cluster: Cluster, { title, command }: Situation): Promise<void> {
+export async function show(cluster: Cluster, { title, command }: PublishedSituation): Promise<void> {
   say(`${title}: ${command}`);
   const { stderr } = await cluster.run(...wordsOf(command));
   expect(stderr, command).not.toMatch(/unknown (flag|option|command)|code: USAGE/);

@@ -1,8 +1,8 @@
 // The output of `quorate diagnose`.
 
 import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
-import { type Severity, type Situation, severityOf } from '../../cluster/findings/finding.ts';
-import { bySeverity, type ConditionProblem, pageOf } from '../../cluster/findings/views.ts';
+import { type Severity, severityOf } from '../../cluster/findings/finding.ts';
+import { bySeverity, type ConditionProblem, type PublishedSituation, pageOf } from '../../cluster/findings/views.ts';
 import { isLostQuorum } from '../../cluster/health/etcd/quorum.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -15,7 +15,7 @@ import { renderSuspects } from './suspects.ts';
 export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
   const { situations, notes = [] } = diagnosis;
   const suspects = renderSuspects(diagnosis.suspects ?? [], theme).map((block) => `\n${block}`);
-  const isPast = (one: Situation) => severityOf(one) === 'past';
+  const isPast = (one: PublishedSituation) => severityOf(one) === 'past';
   const past = situations.filter(isPast).map((one) => `\n${renderSituation(one, theme)}`);
   const present = { ...diagnosis, situations: situations.filter((one) => !isPast(one)) };
   const [worst] = bySeverity([...situations, ...notes]).map(severityOf);
@@ -97,7 +97,7 @@ function renderVerdict(
 }
 
 function renderFindings(
-  situations: readonly Situation[],
+  situations: readonly PublishedSituation[],
   unexplained: readonly ConditionProblem[],
   theme: Theme,
 ): string {
@@ -130,7 +130,7 @@ function problemLines(problems: readonly ConditionProblem[], { glyphs }: Theme):
   );
 }
 
-function renderSituation(situation: Situation, { style, glyphs }: Theme): string {
+function renderSituation(situation: PublishedSituation, { style, glyphs }: Theme): string {
   const { title, found, lastError, consequences = [], kind, does, command } = situation;
   const sign = severityOf(situation) === 'past' ? style.yellow(glyphs.warning) : style.red(glyphs.failed);
   return [

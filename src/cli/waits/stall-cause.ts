@@ -2,6 +2,7 @@
 
 import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
 import { type Situation, severityOf } from '../../cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../cluster/findings/views.ts';
 import type { StallCause } from '../../core/events.ts';
 import type { Diagnosis } from '../../diagnosis/diagnose.ts';
 
@@ -14,7 +15,7 @@ export function causeOfStall(
   changing: readonly string[],
 ): StallCause | undefined {
   const causes = situations.filter((one) => !NO_CAUSES.includes(one.id) && severityOf(one) === 'fault');
-  const isChanged = ({ machine = '', machines = [] }: Situation) =>
+  const isChanged = ({ machine = '', machines = [] }: PublishedSituation) =>
     [machine, ...machines].some((one) => changing.includes(one));
   const found = causes.find(isChanged) ?? causes[0];
   if (found !== undefined) {

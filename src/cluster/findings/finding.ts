@@ -6,7 +6,9 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { NextStep } from '../advice/next-step.ts';
 import type { Place } from '../advice/remedies.ts';
 import type { Observation } from '../observed.ts';
+import type { Layer } from './layers.ts';
 import type { ConditionId } from './needs.ts';
+import type { Where } from './where.ts';
 
 /**
  * Most urgent first.
@@ -18,6 +20,8 @@ export type Severity = (typeof SEVERITIES)[number];
 
 /** `kind`, `command` and `does` are its repair, or the command that shows more. */
 export interface Finding extends Partial<NextStep> {
+  // What is wrong.
+
   readonly id: SituationId | NoteId | 'check-failed';
   /** Default: fault. */
   readonly severity?: Severity;
@@ -26,7 +30,29 @@ export interface Finding extends Partial<NextStep> {
   readonly found?: readonly string[];
   /** The page of the manual. Default: the runbook that has the name of `id`. */
   readonly more?: string;
-  /** The health condition that fails because of it. */
+  /** Default: the whole cluster. */
+  readonly where?: Where;
+  /** The log that tells why. `where` has to name one machine. */
+  readonly log?: LogSource;
+  /** The kind of state that has the cause, if there is evidence. It decides whether a reboot or a repair is advised. */
+  readonly place?: Place;
+
+  // Whether it is the cause of other findings, or their consequence.
+
+  /** Without a layer, only a rule of src/diagnosis/causes/ makes it a cause or a consequence. */
+  readonly layer?: Layer;
+  /** It is reported even while etcd has no leader, because it can be the reason. Example: a stopped kubelet. */
+  readonly isBelowEtcd?: true;
+  /** It is the cause of nothing in higher layers. Example: a scheduler that is down. */
+  readonly isContained?: boolean;
+  /** It is the cause of nothing on other machines. Example: a node starts no new pods, but its old pods work. */
+  readonly isLocal?: true;
+  /** A lower fault hides it without listing it. Example: behind a broken path, etcd only seems to hang. */
+  readonly isUnlisted?: true;
+
+  // Which health conditions fail because of it. These fields do not change its rank.
+
+  /** The condition of its own check. */
   readonly fails?: ConditionId;
   /** Its line in that condition. Default: the title. */
   readonly detail?: string;
@@ -34,41 +60,25 @@ export interface Finding extends Partial<NextStep> {
   readonly breaks?: ConditionId;
   /** A unit, component, workload or alarm. It narrows `fails`, or without that, `breaks`. */
   readonly subject?: string;
+  /** It also explains the failures that these findings explain. */
+  readonly covers?: readonly Finding[];
   /** The API did not respond, so whatever stops all API servers explains it. */
   readonly needsApi?: true;
-  /** The findings that follow from it. It explains what they explain. */
-  readonly covers?: readonly Finding[];
-  /** Default: it counts only while etcd has a leader. */
-  readonly stage?: Stage;
-  /** Set if it concerns a single machine. */
-  readonly machine?: string;
-  /** Set if the cause may be on any of several machines, or between them. */
-  readonly machines?: readonly string[];
-  /** Set if those machines fail to reach these. */
-  readonly targets?: readonly string[];
-  /** Without a layer, it is neither a cause nor a consequence of another finding. */
-  readonly layer?: Layer;
-  /** Where it shows, if not only on `machine`. `any`: one broken node is enough to cause it. */
-  readonly on?: readonly string[] | 'any';
-  /** Nothing else on the machine depends on what is broken. */
-  readonly isContained?: boolean;
-  /** Pods that run keep working, so it breaks nothing on other machines. */
-  readonly isLocal?: true;
-  /** It breaks others, so it is not listed as their consequence. */
-  readonly isEvidence?: true;
+
+  // What it has to do with runs.
+
   /** A run in progress looks the same. */
   readonly isOfRun?: true;
   /** A service is stopped, and has not failed. A run that was interrupted leaves that too. */
   readonly isStopped?: true;
   /** The error with which `up` refuses to run. */
   readonly refusal?: ErrorCode;
-  /** Where its cause lies, if there is evidence. */
-  readonly place?: Place;
-  /** What else is broken in higher layers of the same machines. */
+
+  // What src/diagnosis/ adds. No check sets these.
+
+  /** The titles of the findings that follow from it. */
   readonly consequences?: readonly string[];
-  /** The log on `machine` that tells why. */
-  readonly log?: LogSource;
-  /** From that log, masked. Only `diagnose` reads it. */
+  /** From `log`, masked. Only `diagnose` reads it. */
   readonly lastError?: { readonly component: string; readonly text: string };
 }
 
@@ -173,24 +183,7 @@ export type NoteId =
 
 export type SituationRule = (spec: ClusterSpec, observed: Observation) => readonly Situation[];
 
-/**
- * When a fault is reported, in this order. alone: no other advice is safe beside it. root: it explains whatever else
- * fails on its machine. below-etcd: it can be why etcd has no leader. no-leader: it says why etcd has none.
- */
-export type Stage = 'alone' | 'root' | 'below-etcd' | 'no-leader';
-
-/** Each layer needs those before it. */
-export const LAYERS = ['machine', 'runtime', 'kubelet', 'static-pods', 'pod-network', 'add-ons'] as const;
-export type Layer = (typeof LAYERS)[number];
-
-export const machinesOf = ({ machine, machines }: Finding): readonly string[] => machines ?? (machine ? [machine] : []);
-
 export const severityOf = ({ severity = 'fault' }: Pick<Finding, 'severity'>): Severity => severity;
-
-/** The machines on which it shows. Empty: the whole cluster. */
-export function scopeOf(finding: Finding): readonly string[] {
-  return finding.on === undefined || finding.on === 'any' ? machinesOf(finding) : finding.on;
-}
 
 /** A fault for which the check knows no cause. Without machines, it concerns the whole cluster. */
 export function failing(
@@ -199,10 +192,10 @@ export function failing(
   machines: readonly string[] = [],
   more: Partial<Finding> = {},
 ): Finding {
-  return { id: 'check-failed', title, fails, machines, ...more };
+  return { id: 'check-failed', title, fails, where: machines, ...more };
 }
 
 /** For `covers`: the condition is broken on these machines, or without them, in the whole cluster. */
 export function broken(breaks: ConditionId, machines?: readonly string[], subject?: string): readonly Finding[] {
-  return machines?.length === 0 ? [] : [{ id: 'check-failed', title: breaks, breaks, machines, subject }];
+  return machines?.length === 0 ? [] : [{ id: 'check-failed', title: breaks, breaks, where: machines, subject }];
 }

@@ -19,7 +19,7 @@ export interface MachineInput {
   readonly node?: ObservedNode;
 }
 
-export type MachineFinding = Omit<Situation, 'id' | 'machine'> & Partial<Pick<Situation, 'id'>>;
+export type MachineFinding = Omit<Situation, 'id' | 'where'> & Partial<Pick<Situation, 'id'>>;
 
 /** The reachable machines of a cluster that has formed. */
 export function machineInputs(spec: ClusterSpec, observed: Observation): readonly MachineInput[] {
@@ -35,7 +35,7 @@ export function machineInputs(spec: ClusterSpec, observed: Observation): readonl
 export function onEachMachine(rule: (input: MachineInput) => readonly MachineFinding[]): SituationRule {
   return (spec, observed) =>
     machineInputs(spec, observed).flatMap((input) =>
-      rule(input).map((finding): Situation => ({ id: 'node-broken', machine: input.machine.name, ...finding })),
+      rule(input).map((finding): Situation => ({ id: 'node-broken', where: input.machine.name, ...finding })),
     );
 }
 

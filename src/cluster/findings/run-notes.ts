@@ -4,7 +4,8 @@ import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
 import type { Observation } from '../observed.ts';
 import { interruptedRunOf, type KnownRun, liveRun, runOrigin } from '../view/run.ts';
-import { type Finding, machinesOf } from './finding.ts';
+import type { Finding } from './finding.ts';
+import { machinesOf } from './where.ts';
 
 /** Their marks on machines say how they end. Without marks, running them again would discard data. */
 const REWINDS = ['restore', 'recover quorum', 'recover split'];

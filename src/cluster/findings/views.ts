@@ -1,8 +1,10 @@
 // Findings as commands print them, in text and in JSON. Pure.
 
 import type { NextStep } from '../advice/next-step.ts';
-import { type Finding, SEVERITIES, type Severity, type Situation, scopeOf, severityOf } from './finding.ts';
+import { type Finding, SEVERITIES, type Severity, type Situation, severityOf } from './finding.ts';
+import { type PublishedLayer, publishedLayer } from './layers.ts';
 import { type ConditionId, dependentsOf, isOfWholeCluster } from './needs.ts';
+import { type MachineRoles, machineOf, rolesOf, scopeOf } from './where.ts';
 
 export interface Note {
   /** For scripts. `diagnosed`: a fault that fails no condition. */
@@ -25,10 +27,11 @@ export const isSituation = (one: Finding): one is Situation => isFault(one) && o
 
 export const detailOf = ({ title, detail }: Finding): string => detail ?? title;
 
-export const pageOf = ({ id, more }: Finding): string => more ?? `docs/runbooks/${id}.md`;
+export const pageOf = ({ id, more }: Pick<Finding, 'id' | 'more'>): string => more ?? `docs/runbooks/${id}.md`;
 
 export function noteOf(finding: Finding): Note {
-  const { id, title, machine, command, kind } = finding;
+  const { id, title, command, kind } = finding;
+  const machine = machineOf(finding);
   return {
     id: isFault(finding) ? 'diagnosed' : id,
     severity: severityOf(finding),
@@ -94,15 +97,35 @@ export function explanationsOf(finding: Finding): readonly Explanation[] {
 }
 
 type Internal =
-  'detail' | 'breaks' | 'subject' | 'needsApi' | 'covers' | 'stage' | 'on' | 'isContained' | 'isLocal' | 'isEvidence';
+  | 'where'
+  | 'layer'
+  | 'isBelowEtcd'
+  | 'isContained'
+  | 'isLocal'
+  | 'isUnlisted'
+  | 'detail'
+  | 'breaks'
+  | 'subject'
+  | 'covers'
+  | 'needsApi';
 
 /** A situation as JSON has it. */
-export interface PublishedSituation extends Omit<Situation, Internal> {
+export interface PublishedSituation extends Omit<Situation, Internal>, Omit<MachineRoles, 'seenOn'> {
+  readonly layer?: PublishedLayer;
   /** The problems of health conditions that it accounts for. */
   readonly explains?: readonly Explanation[];
 }
 
 export function publish(situation: Situation): PublishedSituation {
-  const { detail, breaks, subject, needsApi, covers, stage, on, isContained, isLocal, isEvidence, ...rest } = situation;
-  return { ...rest, severity: severityOf(situation), explains: explanationsOf(situation) };
+  const { where, layer, isBelowEtcd, isContained, isLocal, isUnlisted, ...others } = situation;
+  const { detail, breaks, subject, covers, needsApi, ...rest } = others;
+  const { seenOn, ...machines } = rolesOf(situation);
+  const shown = publishedLayer(layer);
+  return {
+    ...rest,
+    ...machines,
+    ...(shown && { layer: shown }),
+    severity: severityOf(situation),
+    explains: explanationsOf(situation),
+  };
 }

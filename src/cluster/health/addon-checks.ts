@@ -42,7 +42,7 @@ function faultOf(check: AddonCheck, { title, found, isCertain, ...step }: AddonP
     fails: check.id,
     detail: found,
     // These ask every node.
-    ...(!isCertain && [collectUsage, scrapeTargets].includes(check) && { layer: 'add-ons', on: 'any' }),
+    ...(!isCertain && [collectUsage, scrapeTargets].includes(check) && { layer: 'requests' }),
     ...step,
   };
 }

@@ -149,9 +149,8 @@ const brokenAddons: SituationRule = (spec, observed) => {
     const about = {
       id: 'addon-broken' as const,
       layer: isNetwork ? ('pod-network' as const) : ('add-ons' as const),
-      on: isPlaced ? nodes : [],
       // Where some of its pods run, the others may fail because of their nodes.
-      ...(isPlaced && ready > 0 && { machines: [...new Set(nodes)] }),
+      where: { seenOn: isPlaced ? nodes : [], ...(isPlaced && ready > 0 && { machines: [...new Set(nodes)] }) },
       breaks: 'addons' as const,
       subject: workloadKey(workload),
       covers: name === 'coredns' ? [...broken('dns-spread'), ...(ready === 0 ? broken('service-access') : [])] : [],

@@ -66,7 +66,7 @@ const expiredCertificates: SituationRule = (spec, { machines, takenAtMs }) => {
       id: 'certificates-expired',
       title: isCa ? 'a CA certificate has expired' : 'certificates have expired',
       found: expired.map(({ name, paths }) => `${name}: ${paths.slice(0, SHOWN).join(', ')}${more(paths.length)}`),
-      stage: 'root',
+      layer: 'host',
       covers: [...broken('certificates', names), ...broken('etcd-members', names)],
       ...(isCa
         ? adviceFor(spec).replaceCas

@@ -101,7 +101,7 @@ function findingsOf(freshness: Freshness): readonly Situation[] {
     // Resolvers are nobody's consequence. A stale kube-proxy is the cause of other findings on its node.
     const layer =
       cause === 'resolvers' ? {} : ({ layer: program === 'kube-proxy' ? 'pod-network' : 'add-ons' } as const);
-    return { id: 'services-unreachable', title, found, on, machines: on, ...layer, ...next(lags, freshness) };
+    return { id: 'services-unreachable', title, found, where: on, ...layer, ...next(lags, freshness) };
   });
 }
 
@@ -114,7 +114,7 @@ function heldAddresses({ node, holds, isCutOff }: NodeFreshness): readonly Situa
       id: 'services-unreachable',
       title: `${node} still announces ${abbreviateNames(holds.services)}, with old Service rules`,
       found: [`${node} gets no changes from the API, but its speaker still draws traffic to it`],
-      on: [node],
+      where: { seenOn: [node] },
       // The speaker there does not see the label, and would go on announcing.
       ...repairWith(`${command} && ${onMachine(node, 'kill', holds.speaker)}`, does),
     },

@@ -11,7 +11,8 @@ import { withRecordedRules } from '../../spec/settings/eviction.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { repairWithUp } from '../advice/next-step.ts';
 import { type Check, type Condition, ok, requireAllMachines } from '../findings/condition.ts';
-import { type Finding, failing, machinesOf, type Situation, type SituationRule } from '../findings/finding.ts';
+import { type Finding, failing, type Situation, type SituationRule } from '../findings/finding.ts';
+import { machinesOf } from '../findings/where.ts';
 import { CORDON_MARK } from '../nodes/cordon.ts';
 import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
 import { describeLabelTaintDrift, labelTaintDrift } from '../nodes/nodes.ts';
@@ -46,7 +47,7 @@ export const rulesLoaded: Condition = {
       found: failures.map(({ title }) => title),
       breaks: 'network-rules',
       layer: 'pod-network',
-      on: [...new Set(failures.flatMap(machinesOf))],
+      where: { seenOn: [...new Set(failures.flatMap(machinesOf))] },
       does: 'loads them again',
     } as const;
     return [...failures, ...driftOf(spec, observed, [cause])];
@@ -102,7 +103,7 @@ export const drift: SituationRule = (spec, observed) => {
       part: 'node-labels',
       title: 'nodes are missing in Kubernetes',
       layer: 'kubelet',
-      on: gone,
+      where: { seenOn: gone },
       found: gone.map((name) => `${name} is running, but its Node was deleted`),
       breaks: 'nodes',
       does: 'registers the nodes again, and replaces pods that lost their addresses',
@@ -111,7 +112,7 @@ export const drift: SituationRule = (spec, observed) => {
       title: 'services do not run',
       found: idle.map(({ title }) => title),
       covers: idle,
-      machines: [...new Set(idle.flatMap(machinesOf))],
+      where: [...new Set(idle.flatMap(machinesOf))],
       does: 'enables and starts the services',
     },
     {
@@ -128,7 +129,7 @@ export const drift: SituationRule = (spec, observed) => {
     },
     {
       title: 'a change was interrupted',
-      machines: cordoned,
+      where: cordoned,
       isOfRun: true,
       found: cordoned.map((name) => `${name} is still cordoned`),
       does: 'resumes the change and uncordons the node',

@@ -53,7 +53,7 @@ import { policiesEnforced } from './network/policies.ts';
 import { servicesUsable } from './network/service-access.ts';
 import { objectsPresent } from './objects.ts';
 
-/** In the order of advice: of two faults in one layer, the earlier one is taken for the cause. */
+/** Independent faults are printed in this order. Of two faults in one layer of a machine, the earlier is the cause. */
 export const CHECKS: readonly (Check | Condition)[] = [
   { find: floatingMachines },
   etcdQuorum,

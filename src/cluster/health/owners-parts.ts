@@ -49,12 +49,12 @@ export const foreignHosts: SituationRule = (spec, { machines }) =>
     const does = 'shows the refusal; correct the address in cluster.yaml, or remove the other cluster from the host';
     const about = { title: `${name} does not belong to ${spec.name}`, found: [describeForeign(facts.foreign)] };
     const effect = {
-      stage: 'root',
+      layer: 'host',
       fails: 'machines',
       breaks: 'machines',
       detail: `${name} belongs to another cluster`,
     } as const;
-    return [{ id: 'up-refused', ...about, ...effect, kind: 'inspect', does, command: 'quorate plan', machine: name }];
+    return [{ id: 'up-refused', ...about, ...effect, kind: 'inspect', does, command: 'quorate plan', where: name }];
   });
 
 /** Disabled services of the owner, and nodes whose Node was deleted. */
@@ -64,7 +64,7 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
     const facts = machines[name]?.facts;
     if (facts === undefined) return [];
     const disabled = ownersUnits(facts).filter((unit) => facts.units[unit]?.active && !facts.units[unit].enabled);
-    const about = { id: 'changed-by-hand', machine: name } as const;
+    const about = { id: 'changed-by-hand', where: name } as const;
     if (disabled.length > 0) {
       const found = disabled.map((unit) => `${unit} is disabled`);
       return [

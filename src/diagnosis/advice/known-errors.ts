@@ -3,6 +3,7 @@
 import { type NextStep, onMachine, repairWith } from '../../cluster/advice/next-step.ts';
 import { nodeRepair } from '../../cluster/advice/node-repair.ts';
 import type { Situation } from '../../cluster/findings/finding.ts';
+import { machineOf } from '../../cluster/findings/where.ts';
 import { damagedMember } from '../../cluster/health/etcd/members.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { evidenceOf, isDamagedDatabase } from '../../cluster/view/evidence.ts';
@@ -14,7 +15,8 @@ const DAMAGED_CHECKPOINT = /checkpoint file \\?"(\/[\w./-]+_state)\\?" before re
 
 /** `log`: the log that `lastError` is from. */
 export function withKnownError(spec: ClusterSpec, observed: Observation, situation: Situation, log: string): Situation {
-  const { machine: name, kind, id, lastError, found } = situation;
+  const { kind, id, lastError, found } = situation;
+  const name = machineOf(situation);
   const machine = spec.machines.find((one) => one.name === name);
   if (machine === undefined || kind === 'repair') return situation;
   if (id === 'etcd-member-lost' && lastError?.component === 'etcd') {

@@ -1,6 +1,7 @@
 // Quotes each broken component's last error. Pure.
 
 import type { Situation } from '../../cluster/findings/finding.ts';
+import { machineOf } from '../../cluster/findings/where.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { LogSource } from '../../machines/last-error.ts';
@@ -17,7 +18,7 @@ export function withLastErrors(
   logs: Logs,
 ): readonly Situation[] {
   return situations.map((situation) => {
-    const { machine = '', log } = situation;
+    const [machine, { log }] = [machineOf(situation) ?? '', situation];
     const facts = observed.machines[machine]?.facts;
     const read = (part: LogPart) => (log ? logs.read(machine, log, part) : '');
     const lastError = log && facts && quote(log, facts, observed.takenAtMs, read);

@@ -4,9 +4,11 @@ import { inspectWith, onMachine } from '../../cluster/advice/next-step.ts';
 import { nodeRepair, whyNotRepairable } from '../../cluster/advice/node-repair.ts';
 import { changes, cheapestRemedy, type Place } from '../../cluster/advice/remedies.ts';
 import { placeOfError } from '../../cluster/findings/error-places.ts';
-import { machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { isAbove } from '../../cluster/findings/layers.ts';
 import { damageTo, type MachineInput, machineInputs, RESTORE_FILES } from '../../cluster/findings/machine.ts';
 import type { ConditionProblem } from '../../cluster/findings/views.ts';
+import { machinesOf, rolesOf } from '../../cluster/findings/where.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { isDamagedImage, isDamagedStore } from '../../cluster/pods/sandbox-failures.ts';
 import { clusterView } from '../../cluster/view/view.ts';
@@ -111,7 +113,7 @@ function survival(place: Place): string {
 function blamedNode(observed: Observation, situation: Situation): string | undefined {
   const { id, layer, log } = situation;
   if (id === 'addon-broken') return nodeOfAddon(observed, situation);
-  if (layer === undefined || layer === 'machine' || id === 'load-balancer-trouble') return undefined;
+  if (!isAbove(situation, 'machine') || id === 'load-balancer-trouble') return undefined;
   if (id === 'etcd-member-lost' && !isDamagedImage(errorsOf(situation))) return undefined;
   // A static pod has no log if its manifest is missing.
   if (id === 'node-broken' && layer === 'static-pods' && log === undefined) return undefined;
@@ -123,7 +125,7 @@ function blamedNode(observed: Observation, situation: Situation): string | undef
 function nodeOfAddon({ inspection }: Observation, situation: Situation): string | undefined {
   const trouble = inspection?.workloads?.[situation.subject ?? ''];
   if (trouble === undefined) return undefined;
-  const isEverywhere = situation.machines === undefined && trouble.nodes.length > 1;
+  const isEverywhere = rolesOf(situation).machines === undefined && trouble.nodes.length > 1;
   if (isDamagedImage(trouble.reason) && !isEverywhere) return trouble.nodes[0];
   const [name, ...others] = machinesOf(situation);
   return others.length === 0 ? name : undefined;
@@ -163,7 +165,12 @@ function advise(
   const { name } = input.machine;
   if (remedy === 'repair') {
     const look = evidence ? [] : [`to look for the cause: ${situation.command} (${situation.does})`];
-    return { ...placed, machine: name, found: [...placed.found, ...look], ...nodeRepair(name) };
+    return {
+      ...placed,
+      where: { ...rolesOf(placed), machine: name },
+      found: [...placed.found, ...look],
+      ...nodeRepair(name),
+    };
   }
   const reboot = suspects.find(({ machine }) => machine === name)?.lastResorts.find(({ action }) => action === remedy);
   return reboot?.command

@@ -1,8 +1,9 @@
 // Machines that are broken for a reason that no rule knows: how they differ from their peers, and the last resorts.
 
 import { isInApi } from '../../cluster/advice/remedies.ts';
-import { machinesOf, type Situation, type SituationId } from '../../cluster/findings/finding.ts';
+import type { Situation, SituationId } from '../../cluster/findings/finding.ts';
 import type { ConditionProblem } from '../../cluster/findings/views.ts';
+import { machinesOf } from '../../cluster/findings/where.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';

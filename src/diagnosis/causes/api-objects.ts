@@ -6,6 +6,7 @@ import { admissionFix } from '../../cluster/admission/admission-fix.ts';
 import type { BlockedWrite } from '../../cluster/admission/blocked-writes.ts';
 import { repairWithUp } from '../../cluster/advice/next-step.ts';
 import { broken, type Finding, type Situation } from '../../cluster/findings/finding.ts';
+import { isAbove } from '../../cluster/findings/layers.ts';
 import type { ConditionId } from '../../cluster/findings/needs.ts';
 import { type ConditionProblem, type Explanation, explanationsOf } from '../../cluster/findings/views.ts';
 import { NETWORK_AGENT } from '../../cluster/health/addons.ts';
@@ -28,9 +29,9 @@ function causing(finding: Situation, symptoms: Situations, mayFollow: (one: Situ
 }
 
 /** True for what fails on a sound node while the agent of the pod network is missing. */
-function needsPodNetwork({ id, layer }: Situation): boolean {
-  if (id === 'changed-by-hand') return false;
-  return id === 'addon-broken' || layer === 'pod-network' || layer === 'add-ons';
+function needsPodNetwork(situation: Situation): boolean {
+  if (situation.id === 'changed-by-hand') return false;
+  return situation.id === 'addon-broken' || isAbove(situation, 'static-pods');
 }
 
 function covers(explanations: readonly Explanation[], condition: ConditionId, subject?: string): boolean {

@@ -1,6 +1,7 @@
 // A bad disk or link makes components look broken. It is reported first, with those findings as its consequences.
 
-import { machinesOf, type Situation, type SituationId } from '../../cluster/findings/finding.ts';
+import type { Situation, SituationId } from '../../cluster/findings/finding.ts';
+import { machineOf, machinesOf, rolesOf } from '../../cluster/findings/where.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import { type Cause, titlesOf } from '../fold.ts';
 
@@ -17,7 +18,8 @@ const SYMPTOMS: readonly SituationId[] = [
 
 export const isHardwareFault = ({ id }: Situation): boolean => CAUSES.includes(id);
 
-function follows(spec: ClusterSpec, situation: Situation, { id, machine }: Situation): boolean {
+function follows(spec: ClusterSpec, situation: Situation, fault: Situation): boolean {
+  const [{ id }, machine, { targets }] = [fault, machineOf(fault), rolesOf(situation)];
   const isOnlyThere = (names: readonly string[] = []) => names.length > 0 && names.every((name) => name === machine);
   const machines = machinesOf(situation);
   // A read-only file system is also reported as one without space.
@@ -27,9 +29,9 @@ function follows(spec: ClusterSpec, situation: Situation, { id, machine }: Situa
   // A slow etcd member, above all the leader, makes the readiness of every API server flap.
   const isThroughEtcd =
     situation.id === 'load-balancer-trouble' &&
-    situation.targets !== undefined &&
+    targets !== undefined &&
     etcdMachines(spec).some(({ name }) => name === machine);
-  return isOverLink || isThroughEtcd || isOnlyThere(machines) || isOnlyThere(situation.targets);
+  return isOverLink || isThroughEtcd || isOnlyThere(machines) || isOnlyThere(targets);
 }
 
 /** For what the layers leave: findings about the machine as a whole, and about the paths to it. */

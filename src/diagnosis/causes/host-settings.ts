@@ -1,9 +1,11 @@
 // Turns a setting of machines that explains symptoms into one finding, with one fix for all machines that have it.
 
 import { onMachines, repairWith } from '../../cluster/advice/next-step.ts';
-import { broken, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import { broken, type Situation } from '../../cluster/findings/finding.ts';
+import { isAbove } from '../../cluster/findings/layers.ts';
 import type { ConditionId } from '../../cluster/findings/needs.ts';
 import type { ConditionProblem } from '../../cluster/findings/views.ts';
+import { machinesOf, rolesOf } from '../../cluster/findings/where.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isSymptom, symptomsOf } from '../advice/suspects.ts';
@@ -115,7 +117,7 @@ function ofProblems(problems: readonly ConditionProblem[], hosts: Hosts): readon
       id: isNetwork ? 'node-cut-off' : 'node-broken',
       title: `the check "${title}" fails`,
       found: [text],
-      machines,
+      where: machines,
       fails: condition,
     };
     const cause = machines.length > 0 ? hosts.causesOf(situation)[0] : undefined;
@@ -128,18 +130,22 @@ const INSPECT = { kind: 'inspect', command: 'quorate doctor', does: 'shows what 
 function stoppedPods({ machine, strandsPods }: FoundCause): Situation {
   const found = [`${strandsPods ? 'older' : 'running'} pods are not affected`];
   const title = strandsPods ? `other nodes do not reach new pods on ${machine}` : `${machine} cannot start pods`;
-  return { ...INSPECT, id: 'node-broken', title, found, machine, breaks: 'pod-starts' };
+  return { ...INSPECT, id: 'node-broken', title, found, where: machine, breaks: 'pod-starts' };
 }
 
 function causeOf(group: readonly Required<Explained>[], hosts: Hosts): SettingCause {
   const [{ situation, cause }, ...more] = group as [Required<Explained>, ...Required<Explained>[]];
   const machines = [...new Set([...hosts.sharing(cause, situation), ...group.map((one) => one.cause.machine)])];
-  const { machine: _machine, machines: _machines, ...symptom } = situation;
+  const { seenOn, targets } = rolesOf(situation);
   const isSame = machines.length === 1 && machinesOf(situation).join() === cause.machine;
   const where = isSame ? '' : `on ${abbreviateNames(machines)}, `;
   const finding: Situation = {
-    ...symptom,
-    ...(machines.length === 1 ? { machine: cause.machine } : { machines }),
+    ...situation,
+    where: {
+      ...(machines.length === 1 ? { machine: cause.machine } : { machines }),
+      seenOn,
+      ...(targets && { targets }),
+    },
     title: `${situation.title}: ${where}${cause.text}`,
     place: cause.place,
     ...(cause.fix && repairWith(onMachines(machines, ...cause.fix.argv), cause.fix.does)),
@@ -157,5 +163,5 @@ function causeOf(group: readonly Required<Explained>[], hosts: Hosts): SettingCa
 function explains(finding: Situation, symptom: Situation): boolean {
   const [own, others] = [machinesOf(finding), machinesOf(symptom)];
   if (others.length > 0 && others.every((name) => own.includes(name))) return true;
-  return finding.id === 'node-cut-off' && symptom.layer === 'add-ons';
+  return finding.id === 'node-cut-off' && isAbove(symptom, 'pod-network');
 }

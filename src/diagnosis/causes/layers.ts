@@ -1,12 +1,12 @@
 // Keeps the lowest broken layer of each machine, and lists what is broken above it as its consequences.
 
-import { LAYERS, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { byLayer, isAbove, isBelow } from '../../cluster/findings/layers.ts';
 import { explanationsOf } from '../../cluster/findings/views.ts';
+import { machineOf, machinesOf, scopeOf } from '../../cluster/findings/where.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 import { isHardwareFault } from './hardware.ts';
-
-const rankOf = ({ layer = 'machine' }: Situation): number => LAYERS.indexOf(layer);
 
 /** The machines whose fault could explain a finding on `own`. Its own are the most likely. */
 function brokenFor(own: readonly string[], lowest: ReadonlyMap<string, Situation>): readonly string[] {
@@ -22,15 +22,15 @@ const mayCause = (cause: Situation, finding: Situation): boolean =>
 export function lowestLayers(findings: readonly Situation[]): readonly Cause[] {
   const lowest = new Map<string, Situation>();
   const causesOf = new Map<Situation, readonly Situation[]>();
-  for (const finding of findings.filter(({ layer }) => layer).sort((a, b) => rankOf(a) - rankOf(b))) {
-    const machines = machinesOf(finding);
-    const { on = machines, isContained, layer } = finding;
-    const names = on === 'any' ? brokenFor(machines, lowest) : on;
+  // The findings of the other layers are about the whole cluster, also if they quote the log of a machine.
+  const ofMachines = findings.filter((one) => one.layer === 'operation' || isAbove(one, 'quorum'));
+  for (const finding of byLayer(ofMachines)) {
+    const names = finding.layer === 'requests' ? brokenFor(machinesOf(finding), lowest) : scopeOf(finding);
     const causes = names.flatMap((name) => lowest.get(name) ?? []).filter((cause) => mayCause(cause, finding));
-    // No fault of the cluster puts something foreign on a host.
-    const mayFollow = layer !== 'machine' && finding.place !== 'host';
+    // No fault of the cluster puts something foreign on a host, such as a program that takes the kubelet's port.
+    const mayFollow = isAbove(finding, 'machine') && finding.place !== 'host';
     if (mayFollow && causes.length > 0 && causes.length === names.length) causesOf.set(finding, causes);
-    else if (!isContained && layer !== 'add-ons')
+    else if (!finding.isContained && isBelow(finding, 'add-ons'))
       for (const name of names) lowest.set(name, lowest.get(name) ?? finding);
   }
   return [...new Set([...causesOf.values()].flat())].map((finding) => ({
@@ -39,13 +39,16 @@ export function lowestLayers(findings: readonly Situation[]): readonly Cause[] {
   }));
 }
 
-/** What has no layer cannot be repaired on a machine with a known fault. Hardware faults list it instead. */
-export function knownFaults(faults: readonly Situation[], others: readonly Situation[]): readonly Cause[] {
+/**
+ * A fault of a host drops the findings without a layer on that machine, because their repair would fail there.
+ * Example: a new etcd member would not start on a full disk. hardwareCauses lists such findings instead.
+ */
+export function hostFaults(faults: readonly Situation[], others: readonly Situation[]): readonly Cause[] {
   return faults
-    .filter((fault) => fault.machine !== undefined && !isHardwareFault(fault))
+    .filter((fault) => machineOf(fault) !== undefined && !isHardwareFault(fault))
     .map((finding) => ({
       finding,
-      replaces: others.filter(({ machine, layer }) => layer === undefined && machine === finding.machine),
+      replaces: others.filter((one) => one.layer === undefined && machineOf(one) === machineOf(finding)),
     }));
 }
 
@@ -56,6 +59,9 @@ export function expiredCauses(situations: readonly Situation[]): readonly Cause[
     .map((finding) => {
       const expired = explanationsOf(finding).flatMap(({ machines = [] }) => machines);
       const isStopped = (one: Situation) => isSymptom(one) || one.id === 'no-leader-elected';
-      return { finding, symptoms: situations.filter((one) => isStopped(one) && expired.includes(one.machine ?? '')) };
+      return {
+        finding,
+        symptoms: situations.filter((one) => isStopped(one) && expired.includes(machineOf(one) ?? '')),
+      };
     });
 }

@@ -1,8 +1,9 @@
 // A run in progress takes machines out of service. What fails there is listed with the run, and gets no advice.
 
-import { machinesOf, type Situation, type SituationId } from '../../cluster/findings/finding.ts';
+import type { Situation, SituationId } from '../../cluster/findings/finding.ts';
 import type { ConditionId } from '../../cluster/findings/needs.ts';
 import type { ConditionProblem } from '../../cluster/findings/views.ts';
+import { machineOf, machinesOf } from '../../cluster/findings/where.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { type KnownRun, liveRun } from '../../cluster/view/run.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
@@ -40,7 +41,7 @@ export function withLiveRun(spec: ClusterSpec, observed: Observation, faults: Fa
   const isSituationOfRun = (one: Situation): boolean => {
     if (NEVER_OF_A_RUN.includes(one.id) && run.verb !== 'drill run') return false;
     if (run.isWhole || one.isOfRun || isChanged(machinesOf(one))) return true;
-    if (run.hasPlan && OF_A_PLAN.includes(one.id) && (one.id !== 'addon-broken' || !one.machine)) return true;
+    if (run.hasPlan && OF_A_PLAN.includes(one.id) && (one.id !== 'addon-broken' || !machineOf(one))) return true;
     if (machinesOf(one).length > 0) return false;
     return OF_THE_CONTROL_PLANE.includes(one.id) ? isPlaneChanged : one.id === 'addon-broken' && movesPods(run);
   };

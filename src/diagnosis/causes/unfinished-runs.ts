@@ -2,9 +2,10 @@
 
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
 import { repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
-import { broken, type Finding, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import { broken, type Finding, type Situation } from '../../cluster/findings/finding.ts';
 import { commandToFinish } from '../../cluster/findings/run-notes.ts';
 import { hasJustStarted } from '../../cluster/findings/starting.ts';
+import { machineOf, machinesOf } from '../../cluster/findings/where.ts';
 import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { interruptedRunOf, runOrigin, unfinishedWords } from '../../cluster/view/run.ts';
@@ -38,7 +39,7 @@ function unfinishedRuns(
     isOfRun: true as const,
     title: `${what} of ${abbreviateNames(machines)} ${unfinishedWords(observed)}`,
     found: machines.map((name) => `${name} is still out of service`),
-    machines,
+    where: machines,
     breaks: 'machines' as const,
     covers: broken('dns-spread'),
   });
@@ -68,13 +69,14 @@ function unfinishedRuns(
 
 /** What a run leaves behind, or ends by itself. Any other finding on its machine would stop it again. */
 function isTrace(observed: Observation, situation: Situation): boolean {
-  const { id, kind, needsUp, layer, machine = '', remedy, isStopped } = situation;
+  const { id, kind, needsUp, layer, remedy, isStopped } = situation;
+  const machine = machineOf(situation) ?? '';
   const run = interruptedRunOf(observed);
   const isUnjoined = id.startsWith('etcd-') || observed.machines[machine]?.state === 'absent';
   if (isUnjoined && run?.hasPlan && run.machines.includes(machine)) return true;
   if (id === 'machine-down' || id === 'control-plane-lost') return observed.machines[machine]?.state === 'unreachable';
   if (isStopped || id === 'changed-by-hand') return true;
-  return layer !== 'machine' && (kind === 'inspect' || needsUp === true || remedy !== undefined);
+  return layer !== 'host' && layer !== 'machine' && (kind === 'inspect' || needsUp === true || remedy !== undefined);
 }
 
 export function withUnfinishedRuns(
@@ -106,7 +108,8 @@ export function withUnfinishedRuns(
 }
 
 /** A plain reboot has happened, and has not helped. The repair finishes that run too. */
-function isRepairDue(reboots: RebootProgress, { machine = '' }: Situation, observed: Observation): boolean {
+function isRepairDue(reboots: RebootProgress, situation: Situation, observed: Observation): boolean {
+  const machine = machineOf(situation) ?? '';
   const entry = reboots.get(machine);
   if (hasJustStarted(observed, machine)) return false;
   return (
@@ -119,8 +122,9 @@ function isRepairDue(reboots: RebootProgress, { machine = '' }: Situation, obser
 /** These notes would give a second command for a machine of an unfinished reboot. */
 export function withoutRebootNotes(reboots: RebootProgress, notes: readonly Finding[]): readonly Finding[] {
   return notes.filter(
-    ({ id, machine = '' }) =>
-      (id !== 'reboot-unfinished' && id !== 'node-down') || reboots.get(machine)?.stage !== 'started',
+    (one) =>
+      (one.id !== 'reboot-unfinished' && one.id !== 'node-down') ||
+      reboots.get(machineOf(one) ?? '')?.stage !== 'started',
   );
 }
 

@@ -1,7 +1,8 @@
 // Gathers evidence. Each reading starts when its inputs exist, and what has been judged decides what is read next.
 
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
-import { machinesOf, severityOf } from '../../cluster/findings/finding.ts';
+import { severityOf } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/where.ts';
 import { displacedNetworkNotes, podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
 import type { Look } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
@@ -10,7 +11,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { machinesToCompare, pathSuspects, suspectNames } from '../advice/suspects.ts';
 import { hostsOf } from '../causes/host-settings.ts';
 import type { Evidence } from '../evidence.ts';
-import { judge } from '../judge.ts';
+import { findFaults } from '../judge.ts';
 import { readProfiles } from '../peers/gather.ts';
 import { hazardNotes } from '../peers/notes.ts';
 import type { Reports } from '../reports/types.ts';
@@ -29,7 +30,7 @@ export async function gatherQuickly(ctx: Context, fleet: Fleet, look: Look): Pro
   ]);
   const evidence = { observed, probes, reports };
   // A run that has left no trace needs no advice, and is not worth a request.
-  if (judge(fleet.spec, evidence).situations.length === 0) return evidence;
+  if (findFaults(fleet.spec, evidence).situations.length === 0) return evidence;
   return { ...evidence, reboots: await readReboots(ctx, fleet, observed) };
 }
 
@@ -43,7 +44,7 @@ export async function gatherAll(ctx: Context, fleet: Fleet, look: Look): Promise
   const { spec } = fleet;
   prefetchProfiles(ctx, fleet, look.observed, machinesToCompare(spec, look.observed, [], []));
   const suspectsIn = (whole: Observation): readonly string[] => {
-    const first = judge(spec, { observed: whole });
+    const first = findFaults(spec, { observed: whole });
     prefetchProfiles(ctx, fleet, whole, machinesToCompare(spec, whole, first.situations, first.unexplained));
     return pathSuspects(spec, first.situations, first.unexplained);
   };
@@ -55,15 +56,15 @@ export async function gatherAll(ctx: Context, fleet: Fleet, look: Look): Promise
     displacedNetworkNotes(ctx, fleet, look.observed),
     podRetryNotes(ctx, fleet, look.observed),
   ]);
-  const logs = await readLogs(ctx, fleet, observed, judge(spec, { observed, probes }).situations);
-  const { situations, unexplained } = judge(spec, { observed, probes, logs });
+  const logs = await readLogs(ctx, fleet, observed, findFaults(spec, { observed, probes }).situations);
+  const { situations, unexplained } = findFaults(spec, { observed, probes, logs });
   const suspects = await examineSuspects(ctx, fleet, observed, situations, unexplained);
   const { healthy } = machinesToCompare(spec, observed, situations, unexplained);
   const names = suspectNames(situations, unexplained);
   const read = [...spec.machines.filter(({ name }) => names.includes(name)), ...healthy];
   const hosts = hostsOf(spec, await readProfiles(ctx, fleet, observed, read, healthy), healthy);
   const evidence = { observed, probes, reports, reboots, logs, comparisons: { suspects, hosts } };
-  const troubled = judge(spec, evidence).situations.filter((one) => severityOf(one) === 'fault');
+  const troubled = findFaults(spec, evidence).situations.filter((one) => severityOf(one) === 'fault');
   const hazards = await hazardNotes(ctx, fleet, observed, healthy, troubled.flatMap(machinesOf));
   return { ...evidence, found: [...hazards, ...ofNodes.flat()] };
 }

@@ -46,7 +46,7 @@ export async function heldPodNotes(
     {
       id: 'pods-await-fence',
       severity: 'risk',
-      machine: name,
+      where: name,
       title: escapeControlCharacters(title),
       ...(!isRunning && { command: `quorate node fence ${name}` }),
       more: 'docs/guides/fence.md',

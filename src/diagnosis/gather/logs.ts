@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Situation } from '../../cluster/findings/finding.ts';
+import { machineOf } from '../../cluster/findings/where.ts';
 import { apiOf } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { Observation } from '../../cluster/observed.ts';
@@ -30,7 +31,8 @@ export async function readLogs(
   observed: Observation,
   situations: readonly Situation[],
 ): Promise<Logs> {
-  const logs = situations.flatMap(({ machine = '', log }, index) => {
+  const logs = situations.flatMap((situation, index) => {
+    const [machine, { log }] = [machineOf(situation) ?? '', situation];
     const facts = observed.machines[machine]?.facts;
     return log && facts ? { index, machine, log, facts } : [];
   });

@@ -1,8 +1,9 @@
 // Compares broken machines with their peers, and reads what a reboot or a rebuild of each would cost.
 
 import { isInApi } from '../../cluster/advice/remedies.ts';
-import { machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
 import type { ConditionProblem } from '../../cluster/findings/views.ts';
+import { machinesOf } from '../../cluster/findings/where.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { podsOnNode } from '../../cluster/pods/pods.ts';

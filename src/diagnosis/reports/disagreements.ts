@@ -6,6 +6,7 @@ import { inspectWith, onMachine, repairWithUp } from '../../cluster/advice/next-
 import type { Situation } from '../../cluster/findings/finding.ts';
 import type { MachineInput } from '../../cluster/findings/machine.ts';
 import { alteredFiles, machineInputs } from '../../cluster/findings/machine.ts';
+import { machineOf } from '../../cluster/findings/where.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { abbreviateNames } from '../../core/text.ts';
@@ -81,7 +82,8 @@ export function disagreements(
   const voters = controlPlanes(spec).length;
   const keys = oddKeys(spec, observed);
   return [...keys, ...oddFlags(spec, planes, voters)].map((finding) => {
-    const isOwn = (one: Situation) => isSymptom(one) && one.layer === 'static-pods' && one.machine === finding.machine;
+    const isOwn = (one: Situation) =>
+      isSymptom(one) && one.layer === 'static-pods' && machineOf(one) === machineOf(finding);
     return {
       finding,
       symptoms: situations.filter(isOwn),
@@ -96,7 +98,7 @@ function oddKeys(spec: ClusterSpec, observed: Observation): readonly Situation[]
     .filter((odd) => keySource(observed, odd))
     .map(({ machine: { name }, paths, majority }) => ({
       id: 'machines-disagree',
-      machine: name,
+      where: name,
       title: `${name} has other keys than ${namesOf(majority)}`,
       found: paths.map((path) => `${path} differs, and all control planes must share it`),
       ...ifManaged(
@@ -142,7 +144,7 @@ function oddFlags(spec: ClusterSpec, planes: readonly MachineInput[], voters: nu
       return [
         {
           id: 'machines-disagree',
-          machine: name,
+          where: name,
           title: `${component} on ${name} has other flags than its peers`,
           found: escapeControlCharacters(found),
           ...step,

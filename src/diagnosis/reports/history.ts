@@ -2,7 +2,8 @@
 
 import { kubectl } from '../../cluster/admission/admission-fix.ts';
 import { inspectWith, type NextStep, onMachine } from '../../cluster/advice/next-step.ts';
-import { type Finding, machinesOf, type Situation } from '../../cluster/findings/finding.ts';
+import type { Finding, Situation } from '../../cluster/findings/finding.ts';
+import { machineOf, machinesOf } from '../../cluster/findings/where.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { age, count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
@@ -104,7 +105,8 @@ const componentOf = ({ log }: Situation): string | undefined =>
 /** The findings that only say that a component is down. */
 function downIn(situations: readonly Situation[], component: string): readonly Situation[] {
   return situations.filter(
-    (one) => isSymptom(one) && one.id !== 'etcd-silent' && one.machine !== undefined && componentOf(one) === component,
+    (one) =>
+      isSymptom(one) && one.id !== 'etcd-silent' && machineOf(one) !== undefined && componentOf(one) === component,
   );
 }
 
@@ -156,7 +158,7 @@ export function sharedFailures(
           ? ['it runs again, and the cause may return']
           : []),
       ],
-      machines,
+      where: machines,
       ...stepAfterKill(spec, observed, exits),
     };
     return { finding, symptoms, precedes: (one) => isDown && (isSymptom(one) || one.id === 'no-leader-elected') };
@@ -172,14 +174,13 @@ function failingEverywhere(component: string, down: readonly Situation[]): reado
   return [...Map.groupBy(down, errorOf).values()].flatMap(([first, ...others]) => {
     if (first === undefined || others.length === 0) return [];
     const same = [first, ...others];
-    const { machine: _machine, ...rest } = first;
     const machines = same.flatMap(machinesOf);
     const consequences = [...new Set(same.flatMap((one) => one.consequences ?? []))];
     const finding: Situation = {
-      ...rest,
+      ...first,
       title: `${component} fails on ${abbreviateNames(machines)}`,
-      found: same.slice(0, SHOWN).flatMap(({ machine, found }) => found.map((text) => `${machine}: ${text}`)),
-      machines,
+      found: same.slice(0, SHOWN).flatMap((one) => one.found.map((text) => `${machineOf(one)}: ${text}`)),
+      where: machines,
       covers: same,
       ...(consequences.length > 0 && { consequences }),
     };
@@ -195,7 +196,7 @@ export function killNotes(
   situations: readonly Situation[],
 ): readonly Finding[] {
   const isReported = ({ machine }: Exit) =>
-    situations.some((one) => one.id === 'replicas-failed' && one.machines?.includes(machine));
+    situations.some((one) => one.id === 'replicas-failed' && machinesOf(one).includes(machine));
   return killsOf(observed, reports)
     .filter(([first]) => first.how === 'oom' && !isReported(first))
     .map((exits) => {

@@ -220,7 +220,7 @@ export function limitCauses(
         ...(from.length > 0 ? [`connections: ${from.join(', ')}`] : []),
         ...storedFor(gauges[0], reports),
       ],
-      machines: namesOf(gauges),
+      where: namesOf(gauges),
       covers: isBalancer ? [...broken('vip'), ...broken('node-balancers')] : [],
       ...stepOf(spec, observed, gauges),
     };

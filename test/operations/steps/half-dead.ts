@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../../src/cluster/findings/views.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { expectAlert } from '../../life/alerts.ts';
@@ -24,7 +24,7 @@ interface Fault {
 }
 
 /** Runs the printed command, and checks its effect. Returns what puts the machine back into service. */
-type WayOut = (machine: string, finding: Situation) => Promise<Mend>;
+type WayOut = (machine: string, finding: PublishedSituation) => Promise<Mend>;
 
 const SLOWLY = { everyMs: 2_000 };
 
@@ -101,7 +101,7 @@ const shutDown: WayOut = async (machine, { command }) => {
   };
 };
 
-async function firstFinding(machine: string, { finding }: Fault): Promise<Situation> {
+async function firstFinding(machine: string, { finding }: Fault): Promise<PublishedSituation> {
   const { stdout, durationMs } = await quorate(['diagnose', '-o', 'json', '-f', CLUSTER_FILE]);
   const { situations } = JSON.parse(stdout) as Diagnosis;
   print(`diagnose took ${(durationMs / 1000).toFixed(1)} s: ${situations.map(({ title }) => title).join(' | ')}`);

@@ -2,7 +2,7 @@
 
 import { execa } from 'execa';
 import { expect } from 'vitest';
-import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../../src/cluster/findings/views.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { untilReadyOn } from '../../life/applications/postgres.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
@@ -34,7 +34,7 @@ const UNPLUG = `ip link delete ${DEVICE}; ip netns delete ${DEVICE}; ip neigh fl
 const holdsVip = async (name: string) => (await mustOnMachine(name, `ip -o address show to ${VIP}/32`)).includes(VIP);
 const nodeUid = () => kubectl(['get', 'node', 'w2', '-o', 'jsonpath={.metadata.uid}']);
 
-async function findAll(standby: string, address: string): Promise<Record<'image' | 'leftover', Situation>> {
+async function findAll(standby: string, address: string): Promise<Record<'image' | 'leftover', PublishedSituation>> {
   const { stdout } = await quorate(['diagnose', '-o', 'json', '-f', CLUSTER_FILE]);
   const { situations } = JSON.parse(stdout) as Diagnosis;
   print(`diagnose: ${situations.map(({ title, command }) => `${title} (${command})`).join('; ')}`);

@@ -1,7 +1,7 @@
 // People break things, and quorate finds the way back.
 
 import { expect } from 'vitest';
-import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../../src/cluster/findings/views.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import type { Step } from '../../life/step.ts';
 import { expectHealthy, untilStatus } from '../../support/checks/health.ts';
@@ -67,7 +67,8 @@ export const repair: Step = {
       'diagnose names all four causes',
       async () => {
         const situations = await diagnose();
-        const on = (name: string): Situation => situations.find(({ machine }) => machine === name) ?? expect.fail(name);
+        const on = (name: string): PublishedSituation =>
+          situations.find(({ machine }) => machine === name) ?? expect.fail(name);
         expect(on('w2')).toMatchObject({ title: 'kubelet keeps exiting on w2', lastError: { component: 'kubelet' } });
         expect(on('w2').found.join()).toContain('kubelet-client-current.pem');
         expect(on('w2').consequences).toContain('w2 is NotReady');

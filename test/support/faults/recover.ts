@@ -3,7 +3,7 @@
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { HealthReport } from '../../../src/cli/commands/health.ts';
-import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../../src/cluster/findings/views.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { CLUSTER_FILE, mustRun, quorate, start } from '../cli.ts';
 import { kubectl } from '../kubectl.ts';
@@ -12,7 +12,7 @@ import { until } from '../wait.ts';
 const parse = <T>(text: string) => JSON.parse(text) as T;
 
 /** The situation of this kind, as soon as `diagnose` sees it. */
-export function untilSituation(id: string, about = ''): Promise<Situation> {
+export function untilSituation(id: string, about = ''): Promise<PublishedSituation> {
   return until(`diagnose names ${id} ${about}`, async () => {
     const { stdout, exitCode } = await quorate(['diagnose', '-o', 'json', '-f', CLUSTER_FILE]);
     const situation = parse<Diagnosis>(stdout).situations.find(
@@ -38,7 +38,7 @@ async function wordsOf(line: string): Promise<readonly string[]> {
 }
 
 /** Runs the command of a situation word by word; where it asks, it is agreed to. */
-export async function takeWayOut({ command, kind }: Situation): Promise<void> {
+export async function takeWayOut({ command, kind }: PublishedSituation): Promise<void> {
   expect(kind).toBe('repair');
   for (const part of command.split(/ && (?=quorate )/)) {
     const [program, ...words] = await wordsOf(part);

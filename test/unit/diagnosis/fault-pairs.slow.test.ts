@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { renderDiagnosis } from '../../../src/cli/screens/diagnosis.ts';
 import { evaluate, findProblems } from '../../../src/cluster/findings/condition.ts';
-import type { ConditionProblem } from '../../../src/cluster/findings/views.ts';
+import { type ConditionProblem, publish } from '../../../src/cluster/findings/views.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
 import type { Observation } from '../../../src/cluster/observed.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
@@ -30,7 +30,10 @@ function diagnose(seen: Observation): Outcome {
   const problems = evaluate(HEALTH_CONDITIONS, spec, seen).filter(({ state }) => state === 'failed');
   const unexplained = unexplainedProblems(spec, seen, situations);
   return {
-    text: renderDiagnosis({ cluster: spec.name, situations, checks: [], problems, unexplained }, PLAIN_THEME),
+    text: renderDiagnosis(
+      { cluster: spec.name, situations: situations.map(publish), checks: [], problems, unexplained },
+      PLAIN_THEME,
+    ),
     titles: situations.map(({ title }) => title),
     unexplained,
     suspects: suspectNames(situations, unexplained),

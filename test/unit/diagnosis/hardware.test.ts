@@ -92,7 +92,7 @@ describe('a link', () => {
     ['w1', ['link-faulty', 'load-balancer-trouble']],
   ])('of %s explains failed checks of another API server only if etcd uses it', (name, ids) => {
     const link = situationsOf(spec, withLoss(healthy, name))[0] ?? expect.fail('no finding');
-    const checks: Situation = { ...link, id: 'load-balancer-trouble', machine: 'w2', targets: ['cp3'] };
+    const checks: Situation = { ...link, id: 'load-balancer-trouble', where: { machines: ['w2'], targets: ['cp3'] } };
     expect(fold([link, checks], hardwareCauses(spec, [link, checks])).map(({ id }) => id)).toEqual(ids);
   });
 

@@ -28,7 +28,7 @@ t w1 containerd[2818]: goroutine 23 [running]:
 t w1 containerd[2818]: go.etcd.io/bbolt.(*Tx).page(0xf6fe9ee24b0?, 0xf6fe9e07e00?)
 t w1 systemd[1]: containerd.service: Failed with result 'exit-code'.\n`;
   const log = { unit: 'containerd.service' };
-  const situation = { id: 'node-broken', kind: 'inspect', machine: 'w1', command: '', found: [''], log };
+  const situation = { id: 'node-broken', kind: 'inspect', where: 'w1', command: '', found: [''], log };
   const exited = withFacts(healthy, 'w1', () => ({ units: {} }));
   expect(
     [exited, healthy].map((seen) => withKnownError(spec, seen, situation as unknown as Situation, journal).command),
@@ -38,7 +38,7 @@ t w1 systemd[1]: containerd.service: Failed with result 'exit-code'.\n`;
 it.each(['allocated_pods_state', 'cpu_manager_state'])("the kubelet's damaged %s is moved aside", (file) => {
   const path = `/var/lib/kubelet/${file}`;
   const text = `could not restore state from checkpoint: delete the checkpoint file "${path}" before restarting Kubelet`;
-  const situation = { id: 'node-broken', kind: 'inspect', machine: 'w1', lastError: { component: 'kubelet', text } };
+  const situation = { id: 'node-broken', kind: 'inspect', where: 'w1', lastError: { component: 'kubelet', text } };
   expect(withKnownError(spec, healthy, situation as Situation, '').command).toBe(
     `quorate machine exec w1 -- mv ${path} ${path}.damaged`,
   );

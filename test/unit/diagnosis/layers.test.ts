@@ -110,7 +110,7 @@ describe('up has a step where diagnose offers it', () => {
     ['w1/flannel', () => withFlannel(600_000)],
     ['w1/pod-addresses', () => withAddresses(253, 250)],
   ])('%s', (id, broken) => {
-    expect(situationsOf(spec, broken())).toMatchObject([{ machine: 'w1', kind: 'repair', command: 'quorate up' }]);
+    expect(situationsOf(spec, broken())).toMatchObject([{ where: 'w1', kind: 'repair', command: 'quorate up' }]);
     expect(steps(broken())).toContain(id);
     expect(failing(broken())).not.toEqual([]);
   });
@@ -193,8 +193,8 @@ describe('the last error', () => {
 });
 
 it("blames a node's failing DNS on its own fault first, and never on another that only cannot start pods", () => {
-  const fault = (machine: string, more: object = {}) => ({ title: machine, layer: 'runtime', machine, ...more });
-  const dns = { title: 'DNS', layer: 'add-ons', on: 'any', machines: ['w2'] };
+  const fault = (machine: string, more: object = {}) => ({ title: machine, layer: 'runtime', where: machine, ...more });
+  const dns = { title: 'DNS', layer: 'requests', where: ['w2'] };
   const folded = (...faults: object[]) => {
     const all = [...faults, dns] as Situation[];
     return fold(all, lowestLayers(all)).map(({ title, consequences = [] }) => [title, ...consequences].join('>'));

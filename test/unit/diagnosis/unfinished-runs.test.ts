@@ -71,7 +71,7 @@ it('a kubelet that a repair has just stopped gets no note that would start it', 
 });
 
 it('a cause that would stop the run again is fixed first', () => {
-  const cause = { id: 'node-broken', machine: 'w1', title: '', found: [], does: '' } as const;
+  const cause = { id: 'node-broken', where: 'w1', title: '', found: [], does: '' } as const;
   const command = 'quorate machine exec w1 -- swapoff --all';
   expect(commands(drained, { repair: 'renewed' }, [{ ...cause, kind: 'repair', command }])).toEqual([command]);
 });

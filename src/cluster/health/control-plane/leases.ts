@@ -87,7 +87,7 @@ const inactiveComponents: SituationRule = (spec, observed) => {
       title: `${component} has no leader`,
       found: [found],
       covers: broken('leases', undefined, component),
-      machine: server.machine,
+      where: server.machine,
       log: { pod: component },
       kind: 'inspect',
       does: 'shows why leader election fails; deleted RBAC permissions are restored when an API server restarts',

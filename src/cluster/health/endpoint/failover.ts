@@ -73,7 +73,7 @@ const blockedFailoverPaths: SituationRule = (spec, observed) => {
       found: failuresOf(tolerance).map(({ title }) => title),
       breaks: isVrrpBlocked ? 'vip' : undefined,
       covers: broken('failover'),
-      machines: names,
+      where: names,
       does: `shows the firewall of each; allow ${what} on each of these machines, and in the network between them`,
       command: `quorate machine exec ${names.join(',')} -- nft list ruleset`,
     },

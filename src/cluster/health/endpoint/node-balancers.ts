@@ -77,7 +77,7 @@ function findingOf({ machines }: Observation, { what, next, targets, nodes }: Sh
     detail: what,
     found: [what],
     layer: 'kubelet',
-    ...(targets && { targets }),
+    ...(targets && { where: { machines: nodes, targets } }),
     isContained: nodes.every(hasServer),
     ...next,
   };

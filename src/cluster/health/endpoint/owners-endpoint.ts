@@ -50,7 +50,7 @@ function brokenProgram(machine: string, { program, kind, text }: BalancerFault, 
   const unit = `${program}.service`;
   const about = {
     id,
-    machine,
+    where: machine,
     title: text,
     found,
     breaks: 'owners-balancer',
@@ -94,7 +94,7 @@ export const floatingMachines: SituationRule = (spec, { machines }) => {
       id: 'address-changed',
       title: `cluster.yaml has the virtual IP as the address of ${name}`,
       found: [`${address} moves between machines`],
-      stage: 'alone',
+      layer: 'cluster',
       ...repairWith('quorate adopt --force', "writes the file again, with the machine's own address"),
     }));
 };

@@ -88,7 +88,7 @@ function wrongPeerUrl(spec: ClusterSpec, wrong: WrongPeerUrl): Situation {
   const compare = inspectWith('quorate etcd members', `shows the peer URLs; compare that of ${name} with its flags`);
   return {
     id: 'machines-disagree',
-    machine: name,
+    where: name,
     title: `the etcd member of ${name} has a wrong peer URL${member.hasName ? '' : ', and has never started'}`,
     found: [
       `member ${member.id} is listed at ${member.peerURLs.join(', ')}, ${wanted ? `instead of ${wanted}` : `which ${name} does not advertise`}`,
@@ -122,7 +122,7 @@ export function damagedMember(
     breaks: 'etcd-members',
     covers: member?.alarms.includes('CORRUPT') ? broken('etcd-members', undefined, 'CORRUPT') : [],
     ...ifManaged(spec, role, adviceFor(spec).replaceMember(name)),
-    machine: name,
+    where: name,
   };
 }
 
@@ -153,7 +153,7 @@ function silentMember(observed: Observation, machine: MachineSpec): Situation {
   return {
     ...about,
     // Behind a broken path it only seems to hang.
-    isEvidence: true,
+    isUnlisted: true,
     title: `etcd hangs on ${name}`,
     found: ['its process runs and has its data, but does not respond'],
     ...inspectWith(
@@ -171,7 +171,7 @@ function stoppedMember(spec: ClusterSpec, observed: Observation, name: string): 
     found: [`nothing on ${name} starts etcd`],
     breaks: 'etcd-members',
     ...diagnosisFor(spec).startMembers(observed, [name]),
-    machine: name,
+    where: name,
   };
 }
 
@@ -186,7 +186,7 @@ const removedMembers: SituationRule = (spec, observed) =>
         title: `${machine.name} is not an etcd member`,
         found: [`${machine.name} ${facts.hasEtcdData ? 'has etcd data, but ' : ''}was removed from the member list`],
         breaks: 'etcd-members',
-        on: [machine.name],
+        where: { seenOn: [machine.name] },
         ...ifManaged(spec, machine.role, adviceFor(spec).rejoinMember(machine.name)),
       },
     ];
@@ -220,7 +220,7 @@ const stuckLearners: SituationRule = (spec, observed) =>
         breaks: 'etcd-members',
         subject: machine ? undefined : who,
         // A broken path or a full disk would stop the next learner too.
-        ...(machine && { machine: machine.name }),
+        ...(machine && { where: machine.name }),
         ...(step.kind === 'repair' ? ifManaged(spec, machine?.role ?? 'etcd', step) : step),
       };
     });

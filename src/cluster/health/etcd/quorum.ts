@@ -25,7 +25,7 @@ export const etcdQuorum: Condition = {
     const causes = leader === undefined ? lostQuorum(spec, observed) : [];
     return [
       ...(!isPresent(observed.etcd) || votes.survives < 0 ? noQuorum('etcd-quorum', why) : []),
-      ...causes.map((one): Finding => ({ ...one, stage: 'no-leader' })),
+      ...causes.map((one): Finding => ({ ...one, layer: 'quorum' })),
     ];
   },
   summarize: (spec, observed) => ok(describeVotes(clusterView(spec, observed).quorum)),
@@ -83,7 +83,7 @@ const splitEtcd: SituationRule = (_spec, observed) => {
       id: 'etcd-split',
       title: splitTitle(sides),
       found: sides.map(describeSide),
-      stage: 'alone',
+      layer: 'cluster',
       fails: 'etcd-history',
       breaks: 'etcd-history',
       detail: `${splitTitle(sides)}: ${sides.map(describeSide).join(' | ')}`,
@@ -138,7 +138,7 @@ function withDamage(observed: Observation, situation: Situation): Situation {
   const [name] = machines;
   if (name === undefined) return situation;
   const title = `the quorum is lost, and the etcd data of ${machines.join(' and ')} is damaged`;
-  return { ...situation, title, machines, ...memberLog(observed, { name }) };
+  return { ...situation, title, ...memberLog(observed, { name }), where: { machine: name, machines } };
 }
 
 function runsEtcd({ machines }: Observation, name: string): boolean {
@@ -238,7 +238,7 @@ function stateOf(observed: Observation, { name }: MachineSpec, answering: readon
 export function memberLog(
   { machines }: Observation,
   { name }: Pick<MachineSpec, 'name'>,
-): Pick<Situation, 'machine' | 'log'> {
+): Pick<Situation, 'where' | 'log'> {
   const unit = machines[name]?.facts?.layout.components.etcd?.unit;
-  return { machine: name, log: unit === undefined ? { pod: 'etcd' } : { unit } };
+  return { where: name, log: unit === undefined ? { pod: 'etcd' } : { unit } };
 }

@@ -53,7 +53,7 @@ const unfinishedRecovery: SituationRule = (spec, observed) => {
       id: 'quorum-recovery-unfinished',
       title: 'a quorum recovery was interrupted',
       found: [`${name} has stand-in etcd members in ${STAND_IN_DIR}`],
-      stage: 'alone',
+      layer: 'cluster',
       ...outageWithout(lost),
       kind: 'repair',
       does: 'resumes the recovery',

@@ -46,10 +46,10 @@ const stalledDisks: SituationRule = (spec, observed) => {
   return stalled.map(
     ({ machine, disk }): Situation => ({
       id: 'disk-stalled',
-      machine: machine.name,
+      where: machine.name,
       title: describeStall(disk, `a disk of ${machine.name}`),
       found: [`it holds ${disk.path}`],
-      stage: 'root',
+      layer: 'host',
       fails: 'disk-writes',
       breaks: 'disk-writes',
       detail: `${machine.name}: ${describeStall(disk)}`,
@@ -73,13 +73,13 @@ export const slowDisks: SituationRule = (spec, observed) => {
       return [
         {
           id: 'disk-slow',
-          machine: machine.name,
+          where: machine.name,
           title: `a disk of ${machine.name} is slow: a synced write takes ${formatDuration(latencyMs)}`,
           found: [
             `that is the fastest of the last three writes to ${path}`,
             `the median of the other machines is ${formatDuration(usualMs)}`,
           ],
-          stage: 'root',
+          layer: 'host',
           breaks: 'disk-writes',
           ...takeOutOfService(spec, observed, machine, 'slow'),
         },

@@ -19,7 +19,7 @@ export const faultyLinks: SituationRule = (spec, observed) =>
     if (evidence === undefined) return [];
     const isShared = flaps && spec.machines.some((other) => other !== machine && flapping(observed, other.name));
     const step = isShared ? CHECK_SWITCH : takeOutOfService(spec, observed, machine, flaps ? 'flapping' : 'lossy');
-    return [{ id: 'link-faulty', machine: name, ...evidence, stage: 'root', breaks: 'machines', ...step }];
+    return [{ id: 'link-faulty', where: name, ...evidence, layer: 'host', breaks: 'machines', ...step }];
   });
 
 function flapping({ machines }: Observation, name: string): Evidence | undefined {

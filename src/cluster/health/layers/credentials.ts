@@ -27,7 +27,7 @@ export const lostCredentials: SituationRule = onEachMachine((input): MachineFind
     {
       layer: 'static-pods',
       isContained: true,
-      isEvidence: true,
+      isUnlisted: true,
       title: `certificates or keys are missing on ${machine.name}`,
       found: paths.map((path) => `${path} is missing or unreadable`),
       ...repairWithUp('issues the certificates, and copies shared keys from another machine'),

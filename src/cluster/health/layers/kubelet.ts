@@ -80,7 +80,7 @@ const noPodNetwork: SituationRule = (spec, { kube }) => {
       id: 'no-pod-network',
       ...about,
       fails: 'nodes',
-      on: nodes,
+      where: { seenOn: nodes },
       detail,
       ...adviceFor(spec).noPodNetwork(spec, nodes[0]),
     },

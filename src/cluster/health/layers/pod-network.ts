@@ -13,7 +13,7 @@ import { isNode } from '../../../spec/types.ts';
 import { inspectWith, repairWithUp } from '../../advice/next-step.ts';
 import { type Condition, ok, requireAllMachines } from '../../findings/condition.ts';
 import { isUnrunnable } from '../../findings/error-places.ts';
-import { failing, machinesOf, type SituationRule } from '../../findings/finding.ts';
+import { failing, type SituationRule } from '../../findings/finding.ts';
 import {
   damageTo,
   describeAltered,
@@ -24,6 +24,7 @@ import {
   showJournal,
 } from '../../findings/machine.ts';
 import { isRecent } from '../../findings/starting.ts';
+import { machinesOf } from '../../findings/where.ts';
 import { nodesUnderPressure } from './kubelet.ts';
 import { unresponsiveRuntimes } from './services.ts';
 

@@ -103,7 +103,7 @@ const brokenServices: SituationRule = onEachMachine((input) =>
       ...(unit === 'haproxy.service' ? broken('backends', machines) : []),
     ];
     const breaks = PURPOSES[unit] ?? (isContained ? undefined : 'etcd-members');
-    return [{ stage: 'below-etcd', layer, isContained, breaks, covers, ...describeService(input, unit) }];
+    return [{ isBelowEtcd: true, layer, isContained, breaks, covers, ...describeService(input, unit) }];
   }),
 );
 
@@ -160,7 +160,7 @@ export const unresponsiveRuntimes: SituationRule = onEachMachine((input): Machin
     !wantedServices(input).includes(unit)
   )
     return [];
-  const effect = { stage: 'below-etcd', fails: 'pod-starts', breaks: 'nodes' } as const;
+  const effect = { isBelowEtcd: true, fails: 'pod-starts', breaks: 'nodes' } as const;
   if (facts.runtimeFault === 'timeout') {
     const restart = repairWith(
       onMachine(name, 'systemctl', 'restart', unit),

@@ -57,7 +57,7 @@ const overriddenManifests: SituationRule = onEachMachine((input) =>
     const { breaks, subject } = effectOfPod(pod);
     const covers = isRunning(facts, pod) ? [] : broken(breaks, [machine.name], subject);
     const about = {
-      stage: 'below-etcd',
+      isBelowEtcd: true,
       layer: 'static-pods',
       isContained: isRunning(facts, pod),
       fails: 'manifests',
@@ -136,7 +136,7 @@ export const brokenPods = (pods: readonly StaticPod[]): SituationRule =>
           title: `${pod} is down on ${name}`,
           found: [symptom, ...damage],
           ...effectOfPod(pod),
-          ...(pod === 'etcd' && { stage: 'below-etcd' }),
+          ...(pod === 'etcd' && { isBelowEtcd: true }),
           ...(hasManifest && { log: { pod } }),
           ...(damage.length > 0 ? RESTORE_FILES : show),
         },

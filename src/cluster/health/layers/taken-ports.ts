@@ -34,7 +34,7 @@ export const takenPorts: SituationRule = onEachMachine((input) =>
         isContained: component === 'kube-scheduler' || component === 'kube-controller-manager',
         title: `${describeHolder(holder)} on ${name}`,
         found: [`the cluster's ${component} needs port ${port}, and cannot start`],
-        stage: 'below-etcd',
+        isBelowEtcd: true,
         ...effect,
         place: 'host',
         ...freePort(input, holder),

@@ -48,7 +48,7 @@ function backupsOf(spec: ClusterSpec, { machines, takenAtMs }: Observation) {
 const failedBackups: SituationRule = (spec, { machines, takenAtMs }) =>
   clusterBackups(spec, machines, takenAtMs).failures.map(({ machine, ...failure }) => ({
     id: 'backups-failing',
-    machine,
+    where: machine,
     title: `the last backup of ${machine} failed`,
     found: [withRetry(failure)],
     fails: 'backups',

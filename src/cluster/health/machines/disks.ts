@@ -112,9 +112,9 @@ const machinesWithFullDisks: SituationRule = (_spec, observed) =>
   fullDisks(observed).map(({ machine, cause, found, directory, threshold, remount }) => {
     const about = {
       id: 'disk-nearly-full',
-      stage: 'root',
+      layer: 'host',
       found,
-      machine,
+      where: machine,
       fails: 'disks',
       subject: 'full',
       detail: found.join('; '),

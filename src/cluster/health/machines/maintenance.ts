@@ -65,7 +65,7 @@ function unfinishedReboot({ name, labels }: ObservedNode, observed: Observation)
     {
       id: 'reboot-unfinished',
       severity: 'risk',
-      machine: name,
+      where: name,
       title,
       command: `quorate machine reboot ${name}`,
       more: REBOOT_PAGE,
@@ -102,7 +102,7 @@ function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needs
   const isReserved = node.taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
   if (!isDead || isReserved) return [];
   const title = `${name} is down: its pods wait for their eviction, and those of StatefulSets or that alone may write a volume until it returns or is fenced`;
-  const down = { id: 'node-down', severity: 'risk', machine: name, more: FENCE_PAGE } as const;
+  const down = { id: 'node-down', severity: 'risk', where: name, more: FENCE_PAGE } as const;
   if (!needsPerson) return [{ ...down, title, command: `quorate node fence ${name}` }];
   const advice = 'quorate cannot switch it off, so first make sure that it is off';
   return [{ ...down, title: `${title}; ${advice}`, command: confirmFenceCommand(name) }];

@@ -67,7 +67,7 @@ const lostPlanes: SituationRule = (spec, observed) =>
       {
         id: 'control-plane-lost',
         layer: 'machine',
-        machine: name,
+        where: name,
         title: `${role === 'etcd' ? 'the etcd machine' : 'control plane'} ${name} is down; the others are serving`,
         found,
         ...effectOf(spec, observed, name),
@@ -89,7 +89,7 @@ const lostOthers: SituationRule = (spec, observed) => {
       const about = {
         id: 'machine-down',
         layer: 'machine',
-        machine: name,
+        where: name,
         title: `${role === 'worker' ? 'worker' : 'load balancer'} ${name} is down`,
         ...effectOf(spec, observed, name),
       } as const;

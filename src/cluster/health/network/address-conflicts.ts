@@ -88,7 +88,7 @@ function situationOf(conflict: Conflict): Situation {
   const { of, name, address, strays } = conflict;
   const [title, found] = [titleOf(conflict), evidenceFor(conflict)];
   const effects = {
-    machine: { stage: 'root', machine: name, breaks: 'machines' },
+    machine: { layer: 'host', where: name, breaks: 'machines' },
     endpoint: { breaks: strays.length > 0 ? 'vip' : 'endpoint' },
     service: {},
   } as const;

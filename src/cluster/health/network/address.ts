@@ -87,9 +87,9 @@ const movedCluster: SituationRule = (spec, observed) => {
         id: 'address-changed',
         title: `cluster.yaml leads to the wrong host for ${names.join(', ')}`,
         found: swapped.map(({ machine, is }) => `${is} has ${machine.address}`),
-        stage: 'alone',
+        layer: 'cluster',
         breaks: 'machines',
-        on: names,
+        where: { seenOn: names },
         ...inspectWith('quorate plan', 'shows what is left once hosts and cluster.yaml agree'),
       },
     ];
@@ -102,7 +102,7 @@ const movedCluster: SituationRule = (spec, observed) => {
       id: 'address-changed',
       title,
       found: move.hosts.map(describeMoved),
-      stage: 'alone',
+      layer: 'cluster',
       breaks: 'machines',
       covers: broken('etcd-quorum'),
       ...MOVE,
@@ -114,7 +114,7 @@ const changedAddresses: SituationRule = (spec, { machines, kube }) => {
   const moving = findMove(spec, { machines })?.hosts ?? [];
   return spec.machines.flatMap((machine): Situation[] => {
     const { name, address } = machine;
-    const about = { id: 'address-changed', machine: name, stage: 'root', breaks: 'etcd-members' } as const;
+    const about = { id: 'address-changed', where: name, layer: 'host', breaks: 'etcd-members' } as const;
     const host = moving.find((one) => one.machine === machine);
     if (host) return [{ ...about, title: `${name} has a new address`, found: [describeMoved(host)], ...MOVE }];
     const former = findByName(ifPresent(kube)?.record?.machines, name)?.address ?? address;

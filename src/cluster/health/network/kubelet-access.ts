@@ -8,6 +8,7 @@ import type { ClusterSpec } from '../../../spec/types.ts';
 import { inspectWith, onMachine, repairWith, repairWithUp } from '../../advice/next-step.ts';
 import type { Condition } from '../../findings/condition.ts';
 import { failing, type Situation } from '../../findings/finding.ts';
+import { machineOf } from '../../findings/where.ts';
 import type { Observation } from '../../observed.ts';
 import { kubeletsReachable } from './paths.ts';
 
@@ -25,7 +26,7 @@ function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): 
     return [
       {
         id: 'address-changed',
-        machine: name,
+        where: name,
         fails: 'kubelets',
         title: `the kubelet of ${name} reports ${what}, ${address}, as its own`,
         found: [`${name} is ${own}; kubectl logs and exec for its pods can reach another machine`],
@@ -41,13 +42,13 @@ function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): 
 function unusableKubelets(spec: ClusterSpec, observed: Observation): readonly Situation[] {
   const misaddressed = misaddressedNodes(spec, observed);
   const failures = observed.inspection?.kubelets ?? [];
-  const others = failures.filter(({ node }) => !misaddressed.some(({ machine }) => machine === node));
+  const others = failures.filter(({ node }) => !misaddressed.some((one) => machineOf(one) === node));
   return [
     ...misaddressed,
     ...others.map(({ node, error, request }): Situation => {
       const about = {
         id: 'node-broken',
-        machine: node,
+        where: node,
         layer: 'kubelet',
         isContained: true,
         found: [error],

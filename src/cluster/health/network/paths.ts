@@ -173,8 +173,8 @@ export function brokenPaths(observed: Observation, faults: readonly PathFault[])
           ? `the etcd member of ${to} responds on its own machine, but not to ${from}`
           : `from ${from} to TCP port ${sizes.port} of ${to}, ${sizes.arrives} bytes arrive and ${sizes.isLost} do not`,
       ),
-      machine,
-      ...(other !== undefined && { machines: [machine, other] }),
+      where: other === undefined ? machine : { machine, machines: [machine, other] },
+      layer: 'host',
       breaks: 'etcd-members',
       ...inspectWith(step, `${rest} or a rule that drops packets, at both ends and in the network between them`),
     };
@@ -284,8 +284,7 @@ const isolatedNodes: SituationRule = (spec, observed) =>
           : `${machine} and ${other} are cut off from each other`,
       found: [...new Set(unanswered.map(pathWords)), ...(isKnown ? [why] : [])],
       covers: [...broken('pod-network', endsOf(found)), ...broken('kubelets', endsOf(found))],
-      machine,
-      ...(other !== undefined && { machines: [machine, other], on: [machine] }),
+      where: other === undefined ? machine : { machine, machines: [machine, other], seenOn: [machine] },
       ...step,
     };
   });

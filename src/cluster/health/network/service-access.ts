@@ -109,9 +109,9 @@ const unusableServices: SituationRule = (spec, observed) => {
     return [
       {
         id: 'services-unreachable',
-        layer: 'add-ons',
-        on: hint === undefined ? 'any' : nodes,
-        machines: nodes,
+        // With a hint, the cause is the DNS setting of these nodes.
+        layer: hint === undefined ? 'requests' : 'add-ons',
+        where: nodes,
         title,
         found: [what, ...(hint ? [hint] : [])],
         breaks: 'service-access',

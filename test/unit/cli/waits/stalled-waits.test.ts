@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { causeOfStall } from '../../../../src/cli/waits/stall-cause.ts';
 import { type FindCause, watchStalledWaits, withStallCause } from '../../../../src/cli/waits/stalled-waits.ts';
-import type { Situation } from '../../../../src/cluster/findings/finding.ts';
+import type { PublishedSituation } from '../../../../src/cluster/findings/views.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { plainLines } from '../../../../src/core/terminal/progress/lines.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
@@ -129,7 +129,7 @@ describe('a wait', () => {
 });
 
 describe('the cause of a stalled wait', () => {
-  const situation = (id: Situation['id'], machine?: string): Situation => {
+  const situation = (id: PublishedSituation['id'], machine?: string): PublishedSituation => {
     return { id, machine, title: `${id} ${machine}`, found: [], kind: 'repair', command: 'x', does: '' };
   };
   const situations = [situation('machine-down', 'w1'), situation('node-broken', 'w10')];
