@@ -2,10 +2,10 @@
 
 import type { CheckedCondition } from '../cluster/findings/condition.ts';
 import type { PublishedSituation } from '../cluster/findings/views.ts';
-import { type StatusReport, statusReport } from '../cluster/status/status.ts';
+import { type StatusReport, statusFacts } from '../cluster/status/status.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import type { Evidence } from './evidence.ts';
-import { judge, mayFindMore } from './judge.ts';
+import { judge, mayFindMore, openConditions } from './judge.ts';
 import { headroomOf } from './reports/headroom.ts';
 import type { Headroom } from './reports/types.ts';
 
@@ -23,11 +23,9 @@ export function judgedStatus(spec: ClusterSpec, evidence: Evidence): JudgedStatu
   const { observed, reports } = evidence;
   const judgement = judge(spec, evidence);
   const { situations, conditions, notes, run } = judgement;
-  const report = statusReport(spec, observed);
-  const warnings = conditions.filter(({ state }) => state === 'failed');
-  const undecided = warnings.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
+  const { failed: warnings, undecided } = openConditions(conditions);
   return {
-    ...report,
+    ...statusFacts(spec, observed),
     ...(run && { run }),
     headroom: reports && headroomOf(spec, observed, reports),
     situations,

@@ -33,7 +33,7 @@ import { nextLook } from './advice/next-look.ts';
 import type { SuspectReport } from './advice/suspects.ts';
 import type { MachineExamination } from './examination.ts';
 import { gatherAll } from './gather/gather.ts';
-import { judge } from './judge.ts';
+import { judge, openConditions } from './judge.ts';
 import { type RecentEvent, recentEvents } from './reports/history.ts';
 
 export interface Diagnosis extends Pick<MachineExamination, 'checks'> {
@@ -103,7 +103,7 @@ async function withLinks(ctx: Context, fleet: Fleet, { observed, inspected }: Lo
 async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options: DiagnoseOptions): Promise<Diagnosis> {
   const { spec } = fleet;
   const look = await inspectInStages(ctx, fleet, stages, options);
-  // A run knows that it is unfinished, and asks what stalls it.
+  // A restore that asks what stalls it must not be told that a restore is unfinished.
   const relevant = (seen: Observation): Observation => (options.isOfRun ? withoutRewindMarks(seen) : seen);
   const first = relevant(look.observed);
   refuseForeignCluster(spec, first);
@@ -127,8 +127,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     ...evidence,
     isOfRun: options.isOfRun,
   });
-  const problems = conditions.filter(({ state }) => state === 'failed');
-  const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
+  const { failed: problems, undecided } = openConditions(conditions);
   return {
     cluster: spec.name,
     ...(run && { run }),

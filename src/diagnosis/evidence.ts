@@ -13,7 +13,7 @@ export interface Evidence {
   readonly observed: Observation;
   readonly probes?: Probes;
   readonly reports?: Reports;
-  /** Of checks that send requests of their own, and that no other finding depends on. */
+  /** Notes of checks that send requests of their own, such as podRetryNotes. */
   readonly found?: readonly Finding[];
   readonly reboots?: RebootProgress;
   readonly logs?: Logs;
@@ -44,4 +44,6 @@ export interface Logs {
 export interface Comparisons {
   readonly suspects: readonly SuspectReport[];
   readonly hosts: Hosts;
+  /** Differences between healthy machines that could cut one off. */
+  readonly hazards?: readonly Finding[];
 }

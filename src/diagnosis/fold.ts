@@ -1,4 +1,4 @@
-// The one place where a finding becomes the consequence of another, and gets its rank. causes/ declares what follows.
+// The one place where a finding becomes the consequence of another, and moves in the list. See causes/rules.ts.
 
 import type { Situation } from '../cluster/findings/finding.ts';
 
@@ -6,9 +6,11 @@ export interface Cause {
   readonly finding: Situation;
   /** Listed as its consequences. It accounts for their problems. */
   readonly symptoms?: readonly Situation[];
-  /** Findings that it says better. They are dropped. */
+  /** Those of `symptoms` whose titles are left out. */
+  readonly unlisted?: readonly Situation[];
+  /** Findings that are dropped. Example: "kubelet has failed on w1", once a swap file is known as its cause. */
   readonly replaces?: readonly Situation[];
-  /** It ranks before the first such finding. Otherwise it keeps its rank or that of what it replaces, or comes last. */
+  /** It is printed before the first such finding. Default: at its place, at that of what it replaces, or last. */
   readonly precedes?: (other: Situation) => boolean;
 }
 
@@ -24,22 +26,13 @@ export function fold(situations: readonly Situation[], causes: readonly Cause[])
   return [...situations.flatMap((one, at) => [...causesAt(at), ...(gone.has(one) ? [] : [one])]), ...causesAt(-1)];
 }
 
-export type CauseRule = (situations: readonly Situation[]) => readonly Cause[];
-
-/** Each rule sees what the rules before it have left. */
-export function foldInTurn(situations: readonly Situation[], rules: readonly CauseRule[]): readonly Situation[] {
-  return rules.reduce((all, causesIn) => fold(all, causesIn(all)), situations);
-}
-
 export function titlesOf(symptoms: readonly Situation[]): readonly string[] {
-  return symptoms.flatMap(({ title, isUnlisted, consequences = [] }) => [
-    ...(isUnlisted ? [] : [title]),
-    ...consequences,
-  ]);
+  return symptoms.flatMap(({ title, consequences = [] }) => [title, ...consequences]);
 }
 
-function withConsequences({ finding, symptoms = [] }: Cause): Situation {
-  const consequences = [...new Set([...(finding.consequences ?? []), ...titlesOf(symptoms)])];
+function withConsequences({ finding, symptoms = [], unlisted = [] }: Cause): Situation {
+  const listed = symptoms.filter((one) => !unlisted.includes(one));
+  const consequences = [...new Set([...(finding.consequences ?? []), ...titlesOf(listed)])];
   const covers = [...(finding.covers ?? []), ...symptoms];
   return { ...finding, covers, ...(consequences.length > 0 && { consequences }) };
 }

@@ -1,78 +1,35 @@
-// The diagnosis of every command. Pure.
+// The diagnosis of every command: the faults, then the milder findings, then the views that commands print. Pure.
 
 import { type CheckedCondition, evaluate, runChecks } from '../cluster/findings/condition.ts';
-import {
-  type Finding,
-  failing,
-  type Severity,
-  type Situation,
-  type SituationId,
-  severityOf,
-} from '../cluster/findings/finding.ts';
+import { type Finding, failing, type Severity, type Situation, severityOf } from '../cluster/findings/finding.ts';
 import { notesDuringRun } from '../cluster/findings/run-notes.ts';
-import {
-  bySeverity,
-  type ConditionProblem,
-  isSituation,
-  type Note,
-  notesIn,
-  type PublishedSituation,
-  publish,
-} from '../cluster/findings/views.ts';
-import { machinesOf } from '../cluster/findings/where.ts';
+import { bySeverity, isSituation, type Note, notesIn, type PublishedSituation, publish } from '../cluster/findings/views.ts';
+import { machinesOf, scopeOf } from '../cluster/findings/where.ts';
 import { CHECKS, HEALTH_CONDITIONS } from '../cluster/health/health.ts';
-import type { ObservedRun } from '../cluster/view/run.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { withLastErrors } from './advice/last-errors.ts';
-import { withAdvice } from './advice/node-faults.ts';
-import type { SuspectReport } from './advice/suspects.ts';
-import { expiredCauses } from './causes/layers.ts';
-import { withLiveRun } from './causes/live-run.ts';
-import { withoutRebootNotes, withoutRepeatedRun, withUnfinishedRuns } from './causes/unfinished-runs.ts';
+import { withoutRebootNotes, withoutRepeatedRun } from './causes/unfinished-runs.ts';
 import type { Evidence } from './evidence.ts';
-import { evaluateExamination, type MachineExamination } from './examination.ts';
-import { type CauseRule, foldInTurn } from './fold.ts';
-import { complaintCauses, workloadNotes } from './reports/complaints.ts';
-import { disagreements } from './reports/disagreements.ts';
-import { killNotes, sharedFailures } from './reports/history.ts';
-import { limitCauses, limitNotes } from './reports/limits.ts';
-import { fullDatabaseCauses } from './reports/stored-kinds.ts';
+import { type Faults, findFaults } from './faults.ts';
+import { workloadNotes } from './reports/complaints.ts';
+import { killNotes } from './reports/history.ts';
+import { limitNotes } from './reports/limits.ts';
 import { workloadsServed } from './reports/workloads.ts';
-import { situationsOf } from './situations.ts';
-import { remainingProblems, unexplainedProblems } from './unexplained.ts';
 
 /** `findings` is the result. Conditions, situations, problems and notes are views of it. */
-export interface Judgement extends Pick<MachineExamination, 'checks'> {
+export interface Judgement extends Omit<Faults, 'situations'> {
   readonly situations: readonly PublishedSituation[];
   /** The most urgent first. What follows from another finding is folded into that one. */
   readonly findings: readonly Finding[];
   /** The severity of the first finding. unknown: there is no fault, but a condition could not be decided. */
   readonly verdict: Severity | 'unknown' | 'clear';
   readonly conditions: readonly CheckedCondition[];
-  /** The faults that fail a condition, and that no situation explains. */
-  readonly unexplained: readonly ConditionProblem[];
   readonly notes: readonly Note[];
-  /** Broken machines for which no repair is known. */
-  readonly suspects: readonly SuspectReport[];
-  /** A run in progress has the faults that it explains, and `findings` lacks them. */
-  readonly run?: ObservedRun;
 }
 
-export type Faults = MachineExamination & Pick<Judgement, 'unexplained' | 'suspects' | 'run'>;
-
 export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
-  const { situations, checks, unexplained, suspects, run } = findFaults(spec, evidence);
-  const bare = unexplained.map(({ condition, text, machines }) => failing(condition, text, machines));
-  // No other fault waits for a backup.
-  const isLast = ({ id }: Finding) => id === 'backups-failing';
-  const isFirst = ({ layer }: Finding) => layer === 'operation';
-  const findings = bySeverity([
-    ...situations.filter(isFirst),
-    ...situations.filter((one) => !isFirst(one) && !isLast(one)),
-    ...bare,
-    ...situations.filter(isLast),
-    ...notesDuringRun(evidence.observed, withoutRepeatedRun(situations, milderIn(spec, evidence, situations))),
-  ]);
+  const faults = findFaults(spec, evidence);
+  const { checks, unexplained, suspects, run } = faults;
+  const findings = bySeverity([...inPrintOrder(faults), ...milderFindings(spec, evidence, faults.situations)]);
   const others = evaluate(HEALTH_CONDITIONS, spec, evidence.observed);
   const conditions = [...others, workloadsServed(evidence, others)];
   return {
@@ -88,96 +45,49 @@ export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
   };
 }
 
+/** An unfinished operation is first, whatever a rule has put before it. No other fault waits for a backup. */
+function inPrintOrder({ situations, unexplained }: Faults): readonly Finding[] {
+  const bare = unexplained.map(({ condition, text, machines }) => failing(condition, text, machines));
+  const rank = ({ layer, id }: Finding) => (layer === 'operation' ? 0 : id === 'backups-failing' ? 2 : 1);
+  return [...situations, ...bare].toSorted((a, b) => rank(a) - rank(b));
+}
+
 function verdictOf([first]: readonly Finding[], conditions: readonly CheckedCondition[]): Judgement['verdict'] {
   const worst = first === undefined ? 'clear' : severityOf(first);
   if (worst === 'fault' || conditions.some(({ state }) => state === 'failed')) return 'fault';
   return conditions.some(({ unchecked }) => unchecked) ? 'unknown' : worst;
 }
 
-function milderIn(spec: ClusterSpec, evidence: Evidence, situations: readonly Situation[]): readonly Finding[] {
-  const { observed, reports, reboots = new Map(), found = [] } = evidence;
+function milderFindings(spec: ClusterSpec, evidence: Evidence, situations: readonly Situation[]): readonly Finding[] {
+  const { observed, reports, probes, comparisons, reboots = new Map(), found = [] } = evidence;
   const reported = reports && [
     ...workloadNotes(observed, reports),
     ...(reports.claims ?? []).filter((one) => !isSituation(one)),
     ...limitNotes(spec, observed, reports),
   ];
-  const kills = reports ? killNotes(spec, observed, reports, situations) : [];
-  return withoutRebootNotes(reboots, [
+  // On a machine with a fault, a hazard such as a firewall rule may be that very fault.
+  const troubled = situations.filter((one) => severityOf(one) === 'fault').flatMap(machinesOf);
+  const hazards = (comparisons?.hazards ?? []).filter((one) => !scopeOf(one).some((name) => troubled.includes(name)));
+  const all = [
     ...(reported ?? []),
+    ...hazards,
     ...found,
     ...runChecks(CHECKS, spec, observed).filter((one) => severityOf(one) !== 'fault'),
-    ...(evidence.probes?.heldPods ?? []),
-    ...kills,
-  ]);
-}
-
-export function findFaults(spec: ClusterSpec, evidence: Evidence): Faults {
-  return withLiveRun(spec, evidence.observed, faultsIn(spec, evidence));
-}
-
-function faultsIn(spec: ClusterSpec, evidence: Evidence): Faults {
-  const { observed, reboots, comparisons, isOfRun } = evidence;
-  const found = symptomsIn(spec, evidence);
-  const advised = comparisons
-    ? withAdvice(spec, observed, { ...found, suspects: comparisons.suspects }, comparisons.hosts)
-    : found;
-  const reported = withReports(spec, evidence, advised.situations);
-  const situations = isOfRun
-    ? reported.filter((one) => !one.isOfRun)
-    : reboots
-      ? withUnfinishedRuns(spec, observed, reboots, reported)
-      : reported;
-  const busy = situations.filter((one) => one.isOfRun).flatMap(machinesOf);
-  const unexplained = remainingProblems(advised.unexplained, situations);
-  // A reboot or a rebuild is offered only for a symptom that is still the machine's own.
-  const isAlone = (name: string) =>
-    situations.some((one) => machinesOf(one).join() === name && !REPORTED.includes(one.id));
-  return {
-    situations,
-    checks: found.checks,
-    unexplained,
-    suspects: advised.suspects
-      .filter(({ machine }) => !busy.includes(machine))
-      .map((one) => (isAlone(one.machine) ? one : { ...one, lastResorts: [] })),
-  };
-}
-
-const REPORTED: readonly SituationId[] = [
-  'machines-disagree',
-  'replicas-failed',
-  'limit-reached',
-  'certificates-expired',
-];
-
-/** Later causes rank below earlier ones, unless they precede them. */
-function withReports(
-  spec: ClusterSpec,
-  { observed, reports }: Evidence,
-  situations: readonly Situation[],
-): readonly Situation[] {
-  const causes: readonly CauseRule[] = [
-    expiredCauses,
-    (all) => disagreements(spec, observed, all),
-    (all) => fullDatabaseCauses(reports?.stored, all),
-    (all) => (reports ? limitCauses(spec, observed, reports, all) : []),
-    (all) => (reports ? complaintCauses(observed, reports, all) : []),
-    () => (reports?.claims ?? []).filter(isSituation).map((finding) => ({ finding })),
-    (all) => sharedFailures(spec, observed, reports, all),
+    ...(probes?.heldPods ?? []),
+    ...(reports ? killNotes(spec, observed, reports, situations) : []),
   ];
-  return foldInTurn(situations, causes);
+  return notesDuringRun(observed, withoutRepeatedRun(situations, withoutRebootNotes(reboots, all)));
+}
+
+/** `undecided`: the conditions that could not be decided, but only if none has failed. */
+export function openConditions(
+  conditions: readonly CheckedCondition[],
+): Record<'failed' | 'undecided', readonly CheckedCondition[]> {
+  const failed = conditions.filter(({ state }) => state === 'failed');
+  return { failed, undecided: failed.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked) };
 }
 
 /** Whether `diagnose` would read more than this judgement had: logs, host settings and paths. */
 export function mayFindMore({ situations, unexplained }: Pick<Judgement, 'situations' | 'unexplained'>): boolean {
   return unexplained.length > 0 || situations.some(({ kind }) => kind === 'inspect');
-}
-
-function symptomsIn(spec: ClusterSpec, { observed, probes, logs }: Evidence): Faults {
-  const examined = probes
-    ? evaluateExamination(spec, { ...observed, damagedMembers: probes.damagedMembers }, probes.probed, probes.faults)
-    : { situations: situationsOf(spec, observed), checks: [] };
-  const found = [...examined.situations, ...(probes?.volumes ?? [])];
-  const situations = logs ? withLastErrors(spec, observed, found, logs) : found;
-  const unexplained = unexplainedProblems(spec, observed, situations);
-  return { situations, checks: examined.checks, unexplained, suspects: [] };
 }

@@ -13,10 +13,9 @@ import { blockingRewind } from '../cluster/view/unfinished-rewind.ts';
 import { clusterView } from '../cluster/view/view.ts';
 import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
-import { blockedWrites, deletedObjects, editedObjects } from './causes/api-objects.ts';
-import { hardwareCauses } from './causes/hardware.ts';
-import { hostFaults, lowestLayers } from './causes/layers.ts';
-import { fold, foldInTurn } from './fold.ts';
+import { hostFaults } from './causes/layers.ts';
+import { applyRules, RULES_BEFORE_LOGS } from './causes/rules.ts';
+import { fold } from './fold.ts';
 
 /** All current situations, the most serious first. `probed`: what probes between machines have found. */
 export function situationsOf(
@@ -24,16 +23,7 @@ export function situationsOf(
   observed: Observation,
   probed: readonly Situation[] = [],
 ): readonly Situation[] {
-  const found = findSituations(spec, observed, probed);
-  return foldInTurn(
-    fold(found, lowestLayers(found)).map(({ isUnlisted: _, ...one }) => one),
-    [
-      (all) => hardwareCauses(spec, all),
-      (all) => blockedWrites(observed, all),
-      (all) => deletedObjects(spec, observed, all),
-      (all) => editedObjects(spec, observed, all),
-    ],
-  );
+  return applyRules(RULES_BEFORE_LOGS, spec, { observed }, findSituations(spec, observed, probed));
 }
 
 /** The faults that are worth reporting. A fault in one of the lowest layers makes the others meaningless. */
@@ -59,11 +49,12 @@ function withoutLeader(
   below: readonly Situation[],
 ): readonly Situation[] {
   if (hosts.some(({ id }) => id === 'up-refused') && !isOurs(spec, 'etcd')) return hosts;
-  // Starting members does not help if a known cause keeps them down.
+  // Any other finding about the quorum names its cause, such as machines that are switched off.
   if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...hosts];
   const isOnMember = (one: Situation) =>
     machineOf(one) === undefined || etcdMachines(spec).some(({ name }) => name === machineOf(one));
-  // They do not explain etcd's own conditions, so `diagnose` still reports the lost quorum.
+  // A fault of a member's machine explains the API servers, not etcd's conditions,
+  // so `diagnose` still reports the lost quorum.
   const stoppingApi = (one: Situation): Situation =>
     isOnMember(one) ? { ...one, covers: [...(one.covers ?? []), ...broken('api-servers')] } : one;
   if (hosts.some(isOnMember)) return hosts.map(stoppingApi);

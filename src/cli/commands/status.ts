@@ -8,7 +8,7 @@ import { type Glimpse, glance } from '../../cluster/observe/glance.ts';
 import { beginInspection, type Look } from '../../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import { readAhead } from '../../cluster/observe/read-ahead.ts';
-import { type StatusReport, statusReport } from '../../cluster/status/status.ts';
+import { type StatusFacts, statusFacts, statusReport } from '../../cluster/status/status.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { isPresent } from '../../core/reading.ts';
@@ -53,9 +53,9 @@ const HEAD_START_MS = 500;
 interface EarlyParts {
   glimpse(glimpse: Glimpse): void;
   /** Only if some machines do not answer. */
-  lateMachines(report: StatusReport): void;
+  lateMachines(report: StatusFacts): void;
   /** All but the probes. Not without a quorum, where the members are read last. */
-  observed(report: StatusReport & Pick<ClusterStatus, 'backupKey'>): void;
+  observed(report: StatusFacts & Pick<ClusterStatus, 'backupKey'>): void;
 }
 
 interface StatusOptions extends DriverOptions {
@@ -90,11 +90,11 @@ async function inspectAloud(ctx: Context, fleet: Fleet, { early, progress }: Sta
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
   const glancing = early && glance(own, fleet, ahead, (glimpse) => stop.signal.aborted || early.glimpse(glimpse));
   if (glancing && fleet.provider) await Promise.race([glancing, sleep(HEAD_START_MS, ctx)]);
-  const onMachine = early && firstLook(own, fleet, (first) => early.lateMachines(statusReport(spec, first)));
+  const onMachine = early && firstLook(own, fleet, (first) => early.lateMachines(statusFacts(spec, first)));
   const look = await beginInspection(ctx, fleet, { ahead, onMachine, progress });
   stop.abort();
   refuseForeignCluster(spec, look.observed);
-  if (isPresent(look.observed.etcd) && !ctx.signal.aborted) early?.observed(statusReport(spec, look.observed));
+  if (isPresent(look.observed.etcd) && !ctx.signal.aborted) early?.observed(statusFacts(spec, look.observed));
   return look;
 }
 

@@ -2,7 +2,7 @@
 
 import { listOf } from '../../assess/report/words.ts';
 import type { Glimpse } from '../../cluster/observe/glance.ts';
-import type { StatusReport } from '../../cluster/status/status.ts';
+import type { StatusFacts } from '../../cluster/status/status.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -29,7 +29,7 @@ export function renderGlimpse(glimpse: Glimpse, theme: Theme): string {
 }
 
 /** Known before the probes of a broken cluster have timed out. */
-export function renderLateMachines({ machines }: StatusReport, theme: Theme): string {
+export function renderLateMachines({ machines }: StatusFacts, theme: Theme): string {
   const silent = machines.flatMap(({ name, state }) =>
     state === 'running' ? [] : `${name} ${state === 'unreachable' ? 'has not answered yet' : `is ${state}`}`,
   );

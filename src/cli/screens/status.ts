@@ -9,7 +9,7 @@ import { severityOf } from '../../cluster/findings/finding.ts';
 import { describeHeld } from '../../cluster/findings/upgrade-stage.ts';
 import { bySeverity, noteOf } from '../../cluster/findings/views.ts';
 import { withRetry } from '../../cluster/machines/job-retries.ts';
-import type { BackupReport, EtcdRow, StatusReport } from '../../cluster/status/status.ts';
+import type { BackupReport, EtcdRow, StatusFacts, StatusReport } from '../../cluster/status/status.ts';
 import { describePendingJoins } from '../../cluster/view/pending-joins.ts';
 import { poweredOffText } from '../../cluster/view/powered-off.ts';
 import { liveRun } from '../../cluster/view/run.ts';
@@ -44,6 +44,8 @@ export interface StatusSection {
 /** The content of the screen. `news` is shown above the permanent sections. */
 type ShownStatus = StatusReport & Partial<ClusterStatus> & { readonly news?: readonly StatusSection[] };
 
+type ShownFacts = StatusFacts & Pick<ClusterStatus, 'backupKey'>;
+
 /** The status as text, most important first. */
 export function renderStatus(report: ShownStatus, theme: Theme): string {
   return joined([
@@ -57,7 +59,7 @@ export function renderStatus(report: ShownStatus, theme: Theme): string {
 }
 
 /** In a terminal, this comes while the probes run. */
-export function renderObserved(report: ShownStatus, theme: Theme): string {
+export function renderObserved(report: ShownFacts, theme: Theme): string {
   return joined([`\n${headline(report, theme)}`, ...observedSections(report, theme)]);
 }
 
@@ -80,7 +82,7 @@ function verdictSections(report: ShownStatus, theme: Theme): readonly string[] {
   ];
 }
 
-function observedSections(report: ShownStatus, theme: Theme): readonly string[] {
+function observedSections(report: ShownFacts, theme: Theme): readonly string[] {
   return [
     section('Endpoint', [endpointLine(report, theme)], theme),
     table('etcd', etcdColumns(theme), report.etcd, 'no member responds', theme),
@@ -94,7 +96,7 @@ function observedSections(report: ShownStatus, theme: Theme): readonly string[] 
   ];
 }
 
-function headline(report: StatusReport, { style }: Theme): string {
+function headline(report: StatusFacts, { style }: Theme): string {
   const held = report.heldWorkers === undefined ? '' : `; ${describeHeld(report.heldWorkers)}`;
   return `${style.bold(report.cluster)}  Kubernetes ${report.kubernetesVersion}${held}`;
 }
@@ -104,7 +106,7 @@ export function section(title: string, lines: readonly string[], { style }: Them
   return lines.map((line, index) => (index === 0 ? `${label}${line}` : `${' '.repeat(13)}${line}`)).join('\n');
 }
 
-function quorumLine({ quorum, failover, machines }: StatusReport, { style }: Theme): string {
+function quorumLine({ quorum, failover, machines }: StatusFacts, { style }: Theme): string {
   const off = poweredOffText(machines);
   if (off !== undefined) return `${style.red(off.headline)}: ${off.detail}`;
   if (quorum.isUnknown) return `${style.yellow('unknown')}: ${describeUnknownQuorum(quorum)}`;
@@ -146,7 +148,7 @@ function headroomLines({ headroom }: ShownStatus, { style }: Theme): string[] {
   return [nearest.isNear ? style.yellow(text) : text, ...gaps];
 }
 
-function endpointLine({ endpoint }: StatusReport, { style }: Theme): string {
+function endpointLine({ endpoint }: StatusFacts, { style }: Theme): string {
   const answer = endpoint.ready ? style.green('reachable') : style.red(endpoint.detail ?? 'unreachable');
   const holder = endpoint.vipHolders.length === 0 ? '' : `, virtual IP on ${endpoint.vipHolders.join(' and ')}`;
   const name = endpoint.name === undefined ? '' : ` (${endpoint.name})`;
@@ -174,7 +176,7 @@ function etcdColumns({ style }: Theme): Column<EtcdRow>[] {
   ];
 }
 
-function apiColumns({ style }: Theme): Column<StatusReport['apiServers'][number]>[] {
+function apiColumns({ style }: Theme): Column<StatusFacts['apiServers'][number]>[] {
   return [
     { header: 'MACHINE', value: ({ machine }) => machine },
     {
@@ -191,14 +193,14 @@ function apiColumns({ style }: Theme): Column<StatusReport['apiServers'][number]
   ];
 }
 
-const LEASE_COLUMNS: Column<StatusReport['leases'][number]>[] = [
+const LEASE_COLUMNS: Column<StatusFacts['leases'][number]>[] = [
   { header: 'LEASE', value: ({ name }) => name },
   { header: 'HOLDER', value: ({ holder }) => holder || 'nobody' },
   { header: 'RENEWED', value: ({ renewedAgoMs }) => `${(renewedAgoMs / 1000).toFixed(1)} s ago`, align: 'right' },
   { header: 'CHANGES', value: ({ transitions }) => String(transitions), align: 'right' },
 ];
 
-function machineColumns({ style }: Theme): Column<StatusReport['machines'][number]>[] {
+function machineColumns({ style }: Theme): Column<StatusFacts['machines'][number]>[] {
   return [
     { header: 'MACHINE', value: ({ name }) => name },
     { header: 'ROLE', value: ({ role }) => role },
@@ -219,14 +221,14 @@ function machineColumns({ style }: Theme): Column<StatusReport['machines'][numbe
 }
 
 /** Nodes that quorate did not join, and does not upgrade. */
-function guestLines({ joinedByHand = [] }: StatusReport, { style }: Theme): string[] {
+function guestLines({ joinedByHand = [] }: StatusFacts, { style }: Theme): string[] {
   return joinedByHand.map(({ name, address, node, version = '' }) => {
     const state = node === 'Ready' ? style.green(node) : style.red(node);
     return `${name} (${address}) ${state} ${version}; joined with kubeadm, and is not in cluster.yaml`;
   });
 }
 
-function peerLines({ peers = [] }: StatusReport, { style }: Theme): string[] {
+function peerLines({ peers = [] }: StatusFacts, { style }: Theme): string[] {
   return peers.map(({ name, state, nodes = 0, globalServices = 0 }) =>
     state === 'connected'
       ? `${name}: connected, ${count(nodes, 'node')}, ${count(globalServices, 'global Service')}`
@@ -234,7 +236,7 @@ function peerLines({ peers = [] }: StatusReport, { style }: Theme): string[] {
   );
 }
 
-function fencingLines({ fenceWatcher: watcher }: StatusReport, { style }: Theme): string[] {
+function fencingLines({ fenceWatcher: watcher }: StatusFacts, { style }: Theme): string[] {
   if (watcher === undefined) return [];
   if (watcher.state === 'unknown') return [`${style.yellow('unknown')}: the API is unreachable`];
   if (watcher.state === 'alive') {
@@ -248,7 +250,7 @@ function fencingLines({ fenceWatcher: watcher }: StatusReport, { style }: Theme)
   return [`${style.yellow('no watcher is alive')}${last}; run: quorate node fence --watch`];
 }
 
-function certificateLines({ certificates, failedRenewals, unread = [] }: StatusReport, { style }: Theme): string[] {
+function certificateLines({ certificates, failedRenewals, unread = [] }: StatusFacts, { style }: Theme): string[] {
   const failures = failedRenewals.map(({ machine, at, error }) =>
     style.yellow(`${machine} could not renew its certificates at ${at}: ${error}`),
   );
@@ -260,7 +262,7 @@ function certificateLines({ certificates, failedRenewals, unread = [] }: StatusR
   return [first.daysLeft < RENEW_BELOW_DAYS ? style.yellow(text) : text, ...unknown, ...failures];
 }
 
-function backupLines({ backups }: ShownStatus, { style }: Theme): string[] {
+function backupLines({ backups }: ShownFacts, { style }: Theme): string[] {
   const { isKnown, lastSuccess, failures, running, places } = backups;
   const where = `in ${places.join(' and ')}`;
   if (!isKnown)

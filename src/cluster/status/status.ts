@@ -21,7 +21,15 @@ import { isQuorumUnknown } from '../view/unknown-quorum.ts';
 import { clusterView, type MemberView, type Quorum } from '../view/view.ts';
 
 /** What `quorate status` shows, as data. */
-export interface StatusReport {
+export interface StatusReport extends StatusFacts {
+  /** Health conditions that fail. */
+  readonly warnings: readonly CheckedCondition[];
+  /** What people should know although nothing fails. */
+  readonly notes: readonly Note[];
+}
+
+/** The parts of the status that need no health check. */
+export interface StatusFacts {
   readonly cluster: string;
   /** The API servers' version; if none responds, the version in cluster.yaml. */
   readonly kubernetesVersion: string;
@@ -84,12 +92,8 @@ export interface StatusReport {
   readonly backups: BackupReport;
   /** Machines whose timer failed to renew certificates. */
   readonly failedRenewals: readonly { readonly machine: string; readonly at: string; readonly error: string }[];
-  /** Health conditions that fail. */
-  readonly warnings: readonly CheckedCondition[];
   /** Machines that could not be read: nothing is known of their certificates. Absent if there are none. */
   readonly unread?: readonly string[];
-  /** What people should know although nothing fails. */
-  readonly notes: readonly Note[];
   /** Absent if no run is in progress, and none was interrupted. */
   readonly run?: ObservedRun;
 }
@@ -132,7 +136,13 @@ export interface EtcdRow {
   readonly raftIndex?: number;
 }
 
+/** For a status that is not judged: after a timeout, and in the support bundle. */
 export function statusReport(spec: ClusterSpec, observed: Observation): StatusReport {
+  const warnings = evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
+  return { ...statusFacts(spec, observed), warnings, notes: healthNotes(spec, observed) };
+}
+
+export function statusFacts(spec: ClusterSpec, observed: Observation): StatusFacts {
   const { quorum, members } = clusterView(spec, observed);
   const { survives, ...failover } = toleranceOf(spec, observed);
   const manualNodes = manuallyJoinedNodes(spec, observed).map(({ name, address }) => ({
@@ -175,9 +185,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
     certificates: soonestCertificates(observed),
     backups: backupReport(spec, observed),
     failedRenewals: failedRenewals(observed),
-    warnings: evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed'),
     ...(unread.length === 0 ? {} : { unread }),
-    notes: healthNotes(spec, observed),
     ...(observed.run && { run: observed.run }),
   };
 }
@@ -186,7 +194,7 @@ function unreachableVoters(spec: ClusterSpec, { machines }: Observation): number
   return etcdMachines(spec).filter(({ name }) => machines[name]?.state === 'unreachable').length;
 }
 
-function fenceWatcherStatus({ fencing }: ClusterSpec, { kube }: Observation): StatusReport['fenceWatcher'] {
+function fenceWatcherStatus({ fencing }: ClusterSpec, { kube }: Observation): StatusFacts['fenceWatcher'] {
   const found = ifPresent(kube)?.fenceWatcher;
   return found ?? (fencing?.expectWatcher && { state: isPresent(kube) ? 'absent' : 'unknown' });
 }
@@ -235,7 +243,7 @@ function balancersOf(
   return { balancers: views.length, balancersUp: views.filter((view) => view.startsWith('UP')).length };
 }
 
-function machineRows(spec: ClusterSpec, observed: Observation): StatusReport['machines'] {
+function machineRows(spec: ClusterSpec, observed: Observation): StatusFacts['machines'] {
   return spec.machines.map((machine) => {
     const { name, role, zone, address } = machine;
     const node = findByName(ifPresent(observed.kube)?.nodes, name);
@@ -264,7 +272,7 @@ function nodeState({ kube }: Observation, name: string): 'Ready' | 'NotReady' | 
   return node.ready ? 'Ready' : 'NotReady';
 }
 
-function failedRenewals({ machines }: Observation): StatusReport['failedRenewals'] {
+function failedRenewals({ machines }: Observation): StatusFacts['failedRenewals'] {
   return Object.values(machines).flatMap(({ name, facts }) => {
     const last = facts?.renewal;
     if (last === undefined || last.outcome === 'ok') return [];
@@ -272,7 +280,7 @@ function failedRenewals({ machines }: Observation): StatusReport['failedRenewals
   });
 }
 
-function soonestCertificates(observed: Observation): StatusReport['certificates'] {
+function soonestCertificates(observed: Observation): StatusFacts['certificates'] {
   return Object.values(observed.machines).flatMap(({ name, facts }) => {
     const all = daysLeftByPath(facts?.certificates ?? {}, observed.takenAtMs);
     const [first] = [...all].sort((a, b) => a.days - b.days);

@@ -33,10 +33,10 @@ export function lowestLayers(findings: readonly Situation[]): readonly Cause[] {
     else if (!finding.isContained && isBelow(finding, 'add-ons'))
       for (const name of names) lowest.set(name, lowest.get(name) ?? finding);
   }
-  return [...new Set([...causesOf.values()].flat())].map((finding) => ({
-    finding,
-    symptoms: [...causesOf].flatMap(([one, causes]) => (causes.includes(finding) ? one : [])),
-  }));
+  return [...new Set([...causesOf.values()].flat())].map((finding) => {
+    const following = [...causesOf].flatMap(([one, causes]) => (causes.includes(finding) ? one : []));
+    return { finding, symptoms: following, unlisted: following.filter(({ isUnlisted }) => isUnlisted) };
+  });
 }
 
 /**

@@ -7,7 +7,7 @@ import { machineOf, machinesOf } from '../../cluster/findings/where.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { type KnownRun, liveRun } from '../../cluster/view/run.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
-import type { Faults } from '../judge.ts';
+import type { Faults } from '../faults.ts';
 
 /** No run causes these, and they can make it fail. */
 const NEVER_OF_A_RUN: readonly SituationId[] = [

@@ -1,8 +1,7 @@
-// Gathers evidence. Each reading starts when its inputs exist, and what has been judged decides what is read next.
+// Gathers all that a diagnosis is made from. Each reading starts when its inputs exist.
+// The faults that are known so far decide which paths are probed, which logs are read, and which hosts are compared.
 
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
-import { severityOf } from '../../cluster/findings/finding.ts';
-import { machinesOf } from '../../cluster/findings/where.ts';
 import { displacedNetworkNotes, podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
 import type { Look } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
@@ -11,7 +10,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { machinesToCompare, pathSuspects, suspectNames } from '../advice/suspects.ts';
 import { hostsOf } from '../causes/host-settings.ts';
 import type { Evidence } from '../evidence.ts';
-import { findFaults } from '../judge.ts';
+import { findFaults } from '../faults.ts';
 import { readProfiles } from '../peers/gather.ts';
 import { hazardNotes } from '../peers/notes.ts';
 import type { Reports } from '../reports/types.ts';
@@ -29,7 +28,7 @@ export async function gatherQuickly(ctx: Context, fleet: Fleet, look: Look): Pro
     readReports(ctx, fleet, look, false),
   ]);
   const evidence = { observed, probes, reports };
-  // A run that has left no trace needs no advice, and is not worth a request.
+  // Without a fault, an unfinished reboot needs no advice, so its ConfigMap is not worth a request.
   if (findFaults(fleet.spec, evidence).situations.length === 0) return evidence;
   return { ...evidence, reboots: await readReboots(ctx, fleet, observed) };
 }
@@ -63,8 +62,6 @@ export async function gatherAll(ctx: Context, fleet: Fleet, look: Look): Promise
   const names = suspectNames(situations, unexplained);
   const read = [...spec.machines.filter(({ name }) => names.includes(name)), ...healthy];
   const hosts = hostsOf(spec, await readProfiles(ctx, fleet, observed, read, healthy), healthy);
-  const evidence = { observed, probes, reports, reboots, logs, comparisons: { suspects, hosts } };
-  const troubled = findFaults(spec, evidence).situations.filter((one) => severityOf(one) === 'fault');
-  const hazards = await hazardNotes(ctx, fleet, observed, healthy, troubled.flatMap(machinesOf));
-  return { ...evidence, found: [...hazards, ...ofNodes.flat()] };
+  const hazards = await hazardNotes(ctx, fleet, observed, healthy);
+  return { observed, probes, reports, reboots, logs, comparisons: { suspects, hosts, hazards }, found: ofNodes.flat() };
 }

@@ -15,8 +15,6 @@ export async function hazardNotes(
   fleet: Fleet,
   observed: Observation,
   healthy: readonly MachineSpec[],
-  /** Machines whose fault is a finding. */
-  except: readonly string[] = [],
 ): Promise<readonly Finding[]> {
   const profiles = await readProfiles(ctx, fleet, observed, healthy, healthy);
   for (const [gap, machines] of Map.groupBy([...profiles], ([, profile]) => gapOf(profile))) {
@@ -24,7 +22,7 @@ export async function hazardNotes(
     if (gap !== '') ctx.emit('warning', { text: `the comparison with peers is incomplete for ${names}: ${gap}` });
   }
   return healthy.flatMap((machine) => {
-    const own = except.includes(machine.name) ? undefined : profiles.get(machine.name);
+    const own = profiles.get(machine.name);
     const peers = peersOf(machine, healthy).map(({ name }) => profiles.get(name));
     return isProfile(own) ? hazards(own, peers.filter(isProfile)).map((hazard) => findingOf(machine, hazard)) : [];
   });
@@ -39,6 +37,7 @@ function findingOf({ name }: MachineSpec, { area, text, undo }: PeerDifference):
   return {
     id: 'differs-from-peers',
     severity: 'risk',
+    where: { seenOn: [name] },
     title: `${name} differs from its peers in its ${area}, which could cut it off or stop it: ${text}`,
     ...(undo !== undefined && { command: undo }),
     more: 'docs/runbooks/README.md#differences-between-machines',
