@@ -7,7 +7,7 @@ import { observe } from '../cluster/observe/observe.ts';
 import { hasReadApi, type Observation } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import { ifPresent, isPresent } from '../core/reading.ts';
-import { judge } from '../diagnosis/judge.ts';
+import { judgeCluster } from '../diagnosis/judge.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type AdoptionFinding, blocker, fault } from './finding.ts';
 
@@ -28,7 +28,7 @@ export function findingsOfDiagnosis(spec: ClusterSpec, observed: Observation): r
   if (!isPresent(observed.etcd) && hasReadApi(observed)) return [];
   // The survey names the machines that cannot be used. What `up` repairs comes with the adoption.
   const isUsable = (name: string) => observed.machines[name]?.facts && !observed.machines[name].facts.foreign;
-  return judge(spec, { observed })
+  return judgeCluster(spec, { observed })
     .situations.filter(({ machine, needsUp }) => !needsUp && (!machine || isUsable(machine)))
     .map((situation) => {
       const { id, title, found, command, does, kind } = situation;

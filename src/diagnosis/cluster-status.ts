@@ -4,8 +4,8 @@ import type { CheckedCondition } from '../cluster/findings/condition.ts';
 import type { PublishedSituation } from '../cluster/findings/views.ts';
 import { type StatusReport, statusFacts } from '../cluster/status/status.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import type { Evidence } from './evidence.ts';
-import { judge, mayFindMore, openConditions } from './judge.ts';
+import type { Gathered } from './gathered.ts';
+import { judgeCluster, mayFindMore, openConditions } from './judge.ts';
 import { headroomOf } from './reports/headroom.ts';
 import type { Headroom } from './reports/types.ts';
 
@@ -19,9 +19,9 @@ export interface JudgedStatus extends StatusReport {
   readonly headroom?: Headroom;
 }
 
-export function judgedStatus(spec: ClusterSpec, evidence: Evidence): JudgedStatus {
-  const { observed, reports } = evidence;
-  const judgement = judge(spec, evidence);
+export function judgedStatus(spec: ClusterSpec, gathered: Gathered): JudgedStatus {
+  const { observed, reports } = gathered;
+  const judgement = judgeCluster(spec, gathered);
   const { situations, conditions, notes, run } = judgement;
   const { failed: warnings, undecided } = openConditions(conditions);
   return {

@@ -12,7 +12,7 @@ import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { refuseForeignCluster } from '../cluster/machines/foreign.ts';
 import { prefetchPings, probeLinks } from '../cluster/machines/links.ts';
-import { beginInspection, type Look } from '../cluster/observe/inspect-cluster.ts';
+import { beginInspection, type RunningInspection } from '../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../cluster/observe/progress.ts';
 import type { Observation } from '../cluster/observed.ts';
 import { liveRun, type ObservedRun } from '../cluster/view/run.ts';
@@ -29,11 +29,11 @@ import { abbreviateNames, firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { nextLook } from './advice/next-look.ts';
+import { nextInspection } from './advice/next-inspection.ts';
 import type { SuspectReport } from './advice/suspects.ts';
 import type { MachineExamination } from './examination.ts';
 import { gatherAll } from './gather/gather.ts';
-import { judge, openConditions } from './judge.ts';
+import { judgeCluster, openConditions } from './judge.ts';
 import { type RecentEvent, recentEvents } from './reports/history.ts';
 
 export interface Diagnosis extends Pick<MachineExamination, 'checks'> {
@@ -79,7 +79,7 @@ async function inspectInStages(
   fleet: Fleet,
   stages: Stages,
   { progress }: DiagnoseOptions,
-): Promise<Look> {
+): Promise<RunningInspection> {
   const pending = new Set(fleet.machines.map(({ name }) => name));
   stages.begin('machines are inspected');
   return beginInspection(ctx, fleet, {
@@ -93,7 +93,7 @@ async function inspectInStages(
 }
 
 /** The links are measured beside the other probes. Their results then say which machines count as witnesses. */
-async function withLinks(ctx: Context, fleet: Fleet, { observed, inspected }: Look): Promise<Observation> {
+async function withLinks(ctx: Context, fleet: Fleet, { observed, inspected }: RunningInspection): Promise<Observation> {
   prefetchPings(ctx, fleet, observed);
   const whole = await inspected;
   const troubled = findProblems(HEALTH_CONDITIONS, fleet.spec, whole).flatMap(({ machines }) => machines);
@@ -102,10 +102,10 @@ async function withLinks(ctx: Context, fleet: Fleet, { observed, inspected }: Lo
 
 async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options: DiagnoseOptions): Promise<Diagnosis> {
   const { spec } = fleet;
-  const look = await inspectInStages(ctx, fleet, stages, options);
+  const inspection = await inspectInStages(ctx, fleet, stages, options);
   // A restore that asks what stalls it must not be told that a restore is unfinished.
   const relevant = (seen: Observation): Observation => (options.isOfRun ? withoutRewindMarks(seen) : seen);
-  const first = relevant(look.observed);
+  const first = relevant(inspection.observed);
   refuseForeignCluster(spec, first);
   if (clusterView(spec, first).life === 'new')
     return {
@@ -117,14 +117,14 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
       unexplained: [],
     };
   stages.begin('the network and add-ons are probed');
-  const inspected = withLinks(ctx, fleet, look).then((whole) => {
+  const inspected = withLinks(ctx, fleet, inspection).then((whole) => {
     stages.begin('paths, logs and host settings are examined');
     return relevant(whole);
   });
-  const evidence = await gatherAll(ctx, fleet, { observed: first, inspected });
-  const { observed, reports } = evidence;
-  const { conditions, situations, checks, unexplained, suspects, notes, run } = judge(spec, {
-    ...evidence,
+  const gathered = await gatherAll(ctx, fleet, { observed: first, inspected });
+  const { observed, reports } = gathered;
+  const { conditions, situations, checks, unexplained, suspects, notes, run } = judgeCluster(spec, {
+    ...gathered,
     isOfRun: options.isOfRun,
   });
   const { failed: problems, undecided } = openConditions(conditions);
@@ -138,7 +138,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(suspects.length === 0 ? {} : { suspects }),
     notes: await withWaitingPods(ctx, fleet, observed, notes),
-    ...(unexplained[0] && { next: nextLook(spec, observed, unexplained[0]) }),
+    ...(unexplained[0] && { next: nextInspection(spec, observed, unexplained[0]) }),
     recent: recentEvents(observed, reports),
     ...(reports.failingApplications.length > 0 && { failingApplications: reports.failingApplications }),
     ...(reports.unread.length > 0 && { notCovered: reports.unread }),

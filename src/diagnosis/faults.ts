@@ -11,8 +11,8 @@ import type { SuspectReport } from './advice/suspects.ts';
 import { withLiveRun } from './causes/live-run.ts';
 import { applyRules, RULES_AFTER_LOGS } from './causes/rules.ts';
 import { withUnfinishedRuns } from './causes/unfinished-runs.ts';
-import type { Evidence } from './evidence.ts';
 import { evaluateExamination, type MachineExamination } from './examination.ts';
+import type { Gathered } from './gathered.ts';
 import { situationsOf } from './situations.ts';
 import { remainingProblems, unexplainedProblems } from './unexplained.ts';
 
@@ -26,14 +26,18 @@ export interface Faults extends MachineExamination {
 }
 
 /** A step whose input was not gathered changes nothing. So gather.ts can ask early which logs and hosts to read. */
-export function findFaults(spec: ClusterSpec, evidence: Evidence): Faults {
-  const { observed, logs, comparisons } = evidence;
-  const { situations: checked, checks } = checkedFaults(spec, evidence);
+export function findFaults(spec: ClusterSpec, gathered: Gathered): Faults {
+  const { observed, logs, comparisons } = gathered;
+  const { situations: checked, checks } = checkedFaults(spec, gathered);
   const quoted = logs ? withLastErrors(spec, observed, checked, logs) : checked;
-  const open = { situations: quoted, unexplained: unexplainedProblems(spec, observed, quoted), suspects: comparisons?.suspects ?? [] };
+  const open = {
+    situations: quoted,
+    unexplained: unexplainedProblems(spec, observed, quoted),
+    suspects: comparisons?.suspects ?? [],
+  };
   const advised = comparisons ? withAdvice(spec, observed, open, comparisons.hosts) : open;
-  const explained = applyRules(RULES_AFTER_LOGS, spec, evidence, advised.situations);
-  const situations = withRuns(spec, evidence, explained);
+  const explained = applyRules(RULES_AFTER_LOGS, spec, gathered, advised.situations);
+  const situations = withRuns(spec, gathered, explained);
   return withLiveRun(spec, observed, {
     situations,
     checks,
@@ -43,7 +47,7 @@ export function findFaults(spec: ClusterSpec, evidence: Evidence): Faults {
 }
 
 /** What checks and probes have found, with the consequences of each cause folded into it. */
-function checkedFaults(spec: ClusterSpec, { observed, probes }: Evidence): MachineExamination {
+function checkedFaults(spec: ClusterSpec, { observed, probes }: Gathered): MachineExamination {
   if (probes === undefined) return { situations: situationsOf(spec, observed), checks: [] };
   const { damagedMembers, probed, faults, volumes } = probes;
   const { situations, checks } = evaluateExamination(spec, { ...observed, damagedMembers }, probed, faults);
@@ -52,7 +56,7 @@ function checkedFaults(spec: ClusterSpec, { observed, probes }: Evidence): Machi
 
 function withRuns(
   spec: ClusterSpec,
-  { observed, reboots, isOfRun }: Evidence,
+  { observed, reboots, isOfRun }: Gathered,
   situations: readonly Situation[],
 ): readonly Situation[] {
   if (isOfRun) return situations.filter((one) => !one.isOfRun);

@@ -3,13 +3,20 @@
 import { type CheckedCondition, evaluate, runChecks } from '../cluster/findings/condition.ts';
 import { type Finding, failing, type Severity, type Situation, severityOf } from '../cluster/findings/finding.ts';
 import { notesDuringRun } from '../cluster/findings/run-notes.ts';
-import { bySeverity, isSituation, type Note, notesIn, type PublishedSituation, publish } from '../cluster/findings/views.ts';
+import {
+  bySeverity,
+  isSituation,
+  type Note,
+  notesIn,
+  type PublishedSituation,
+  publish,
+} from '../cluster/findings/views.ts';
 import { machinesOf, scopeOf } from '../cluster/findings/where.ts';
 import { CHECKS, HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { withoutRebootNotes, withoutRepeatedRun } from './causes/unfinished-runs.ts';
-import type { Evidence } from './evidence.ts';
 import { type Faults, findFaults } from './faults.ts';
+import type { Gathered } from './gathered.ts';
 import { workloadNotes } from './reports/complaints.ts';
 import { killNotes } from './reports/history.ts';
 import { limitNotes } from './reports/limits.ts';
@@ -26,12 +33,12 @@ export interface Judgement extends Omit<Faults, 'situations'> {
   readonly notes: readonly Note[];
 }
 
-export function judge(spec: ClusterSpec, evidence: Evidence): Judgement {
-  const faults = findFaults(spec, evidence);
+export function judgeCluster(spec: ClusterSpec, gathered: Gathered): Judgement {
+  const faults = findFaults(spec, gathered);
   const { checks, unexplained, suspects, run } = faults;
-  const findings = bySeverity([...inPrintOrder(faults), ...milderFindings(spec, evidence, faults.situations)]);
-  const others = evaluate(HEALTH_CONDITIONS, spec, evidence.observed);
-  const conditions = [...others, workloadsServed(evidence, others)];
+  const findings = bySeverity([...inPrintOrder(faults), ...milderFindings(spec, gathered, faults.situations)]);
+  const others = evaluate(HEALTH_CONDITIONS, spec, gathered.observed);
+  const conditions = [...others, workloadsServed(gathered, others)];
   return {
     findings,
     verdict: verdictOf(findings, conditions),
@@ -58,8 +65,8 @@ function verdictOf([first]: readonly Finding[], conditions: readonly CheckedCond
   return conditions.some(({ unchecked }) => unchecked) ? 'unknown' : worst;
 }
 
-function milderFindings(spec: ClusterSpec, evidence: Evidence, situations: readonly Situation[]): readonly Finding[] {
-  const { observed, reports, probes, comparisons, reboots = new Map(), found = [] } = evidence;
+function milderFindings(spec: ClusterSpec, gathered: Gathered, situations: readonly Situation[]): readonly Finding[] {
+  const { observed, reports, probes, comparisons, reboots = new Map(), found = [] } = gathered;
   const reported = reports && [
     ...workloadNotes(observed, reports),
     ...(reports.claims ?? []).filter((one) => !isSituation(one)),

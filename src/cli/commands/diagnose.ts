@@ -3,7 +3,7 @@ import { FAMILIES } from '../../core/error-codes.ts';
 import type { Diagnosis } from '../../diagnosis/diagnose.ts';
 import { diagnose } from '../../diagnosis/diagnose.ts';
 import type { CommandDefinition, Result, Session } from '../command.ts';
-import { exitCodeOf, type PartialLook, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
+import { exitCodeOf, type PartialReading, renderPartialReading, untilTimeout } from '../operations/until-timeout.ts';
 import { renderDiagnosis } from '../screens/diagnosis.ts';
 
 export const command: CommandDefinition = {
@@ -25,12 +25,12 @@ export async function run(session: Session): Promise<Result> {
 }
 
 /** What has not been read may be the cause, so it names no repair. */
-function partialDiagnosis(look: PartialLook): Result {
-  const { cluster, conditions, unread } = look;
+function partialDiagnosis(reading: PartialReading): Result {
+  const { cluster, conditions, unread } = reading;
   const problems = conditions.filter(({ state }) => state === 'failed');
   const undecided = conditions.filter(({ unchecked }) => unchecked);
   const data = { cluster, situations: [], checks: [], problems, unexplained: [], undecided, unread };
-  return { data, text: (theme) => renderPartialLook(look, theme), exitCode: exitCodeOf(look) };
+  return { data, text: (theme) => renderPartialReading(reading, theme), exitCode: exitCodeOf(reading) };
 }
 
 function resultOf(diagnosis: Diagnosis): Result {

@@ -8,7 +8,12 @@ import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
 import { awaitStartup, startupNotes } from '../../cluster/health/startup/await.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
-import { beginInspection, endedLook, inspect, type Look } from '../../cluster/observe/inspect-cluster.ts';
+import {
+  beginInspection,
+  finishedInspection,
+  inspect,
+  type RunningInspection,
+} from '../../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import type { ObservedRun } from '../../cluster/view/run.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
@@ -24,12 +29,12 @@ import type { Theme } from '../../core/terminal/theme.ts';
 import { scaled, unscaled } from '../../core/time/time-factor.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
-import { judge } from '../../diagnosis/judge.ts';
+import { judgeCluster } from '../../diagnosis/judge.ts';
 import { WORKLOADS } from '../../diagnosis/reports/workloads.ts';
 import { type Fleet, pauseFor } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { exitCodeOf, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
+import { exitCodeOf, renderPartialReading, untilTimeout } from '../operations/until-timeout.ts';
 import { parseDuration } from '../options/duration.ts';
 import { noteLines } from '../render/notes.ts';
 import { runLines } from '../render/run.ts';
@@ -90,8 +95,8 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
   const { waitMs, successes = 1, progress } = options;
   if (waitMs === undefined)
     return sharing(ctx, async (own) => {
-      const look = await beginCheck(own, fleet, progress);
-      return reportOf(own, fleet, look, startupNotes(own, fleet, look.observed));
+      const inspection = await beginCheck(own, fleet, progress);
+      return reportOf(own, fleet, inspection, startupNotes(own, fleet, inspection.observed));
     });
   const startMs = Date.now();
   const leftMs = (): number => Math.max(0, startMs + waitMs - Date.now());
@@ -107,7 +112,7 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
   const first = await awaitConditions();
   const hasWaited = isHealthy(first) && (await awaitStartup(ctx, fleet, first.observed, unscaled(leftMs())));
   const last = hasWaited ? await awaitConditions() : first;
-  const report = await reportOf(ctx, fleet, endedLook(last.observed));
+  const report = await reportOf(ctx, fleet, finishedInspection(last.observed));
   return isHealthy(last) && !report.healthy ? awaitWorkloads(ctx, fleet, report, leftMs()) : report;
 }
 
@@ -133,27 +138,29 @@ const isHealthy = ({ conditions }: Pick<Health, 'conditions'>): boolean =>
 async function reportOf(
   ctx: Context,
   fleet: Fleet,
-  look: Look,
+  inspection: RunningInspection,
   ifHealthy: Promise<readonly Finding[]> = Promise.resolve([]),
 ): Promise<HealthReport> {
   const { spec } = fleet;
   ifHealthy.catch(() => {});
-  const [evidence, retries] = await Promise.all([
-    isPresent(look.observed.kube) ? gatherQuickly(ctx, fleet, look) : look.inspected.then((observed) => ({ observed })),
-    podRetryNotes(ctx, fleet, look.observed),
+  const [gathered, retries] = await Promise.all([
+    isPresent(inspection.observed.kube)
+      ? gatherQuickly(ctx, fleet, inspection)
+      : inspection.inspected.then((observed) => ({ observed })),
+    podRetryNotes(ctx, fleet, inspection.observed),
   ]);
-  const isSound = isHealthy({ conditions: evaluate(HEALTH_CONDITIONS, spec, evidence.observed) });
+  const isSound = isHealthy({ conditions: evaluate(HEALTH_CONDITIONS, spec, gathered.observed) });
   const found = [...retries, ...(isSound ? await ifHealthy : [])];
-  const { conditions, findings, run } = judge(spec, { ...evidence, found });
+  const { conditions, findings, run } = judgeCluster(spec, { ...gathered, found });
   // The repair of a broken cluster needs what only diagnose reads and explains, such as the writes that it loses.
   const notes = isSound ? findings.map(noteOf) : notesIn(findings);
   return { cluster: spec.name, healthy: isHealthy({ conditions }), conditions, notes, ...(run && { run }) };
 }
 
-async function beginCheck(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<Look> {
-  const look = await beginInspection(ctx, fleet, { progress });
-  refuseForeignCluster(fleet.spec, look.observed);
-  return look;
+async function beginCheck(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<RunningInspection> {
+  const inspection = await beginInspection(ctx, fleet, { progress });
+  refuseForeignCluster(fleet.spec, inspection.observed);
+  return inspection;
 }
 
 /** For --wait without a duration. Nodes become Ready within a minute or two on a busy host. */
@@ -170,10 +177,10 @@ export async function run(session: Session, { options }: Invocation<HealthFlags>
     const exitCode = EXIT_CODES[worstOf(report.conditions.map(stateOf))] ?? 0;
     return { data: report, text: (theme) => render(report, theme), exitCode };
   };
-  return untilTimeout(session, spec, whole, (look) => ({
-    data: { cluster: spec.name, healthy: false, conditions: look.conditions, notes: [], unread: look.unread },
-    text: (theme) => renderPartialLook(look, theme),
-    exitCode: exitCodeOf(look),
+  return untilTimeout(session, spec, whole, (reading) => ({
+    data: { cluster: spec.name, healthy: false, conditions: reading.conditions, notes: [], unread: reading.unread },
+    text: (theme) => renderPartialReading(reading, theme),
+    exitCode: exitCodeOf(reading),
   }));
 }
 

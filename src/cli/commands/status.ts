@@ -3,9 +3,9 @@ import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/uncopied-key.ts';
 import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
-import { firstLook } from '../../cluster/observe/first-look.ts';
-import { type Glimpse, glance } from '../../cluster/observe/glance.ts';
-import { beginInspection, type Look } from '../../cluster/observe/inspect-cluster.ts';
+import { type EarlyFact, readEarlyFacts } from '../../cluster/observe/early-facts.ts';
+import { beginInspection, type RunningInspection } from '../../cluster/observe/inspect-cluster.ts';
+import { watchLateMachines } from '../../cluster/observe/late-machines.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import { readAhead } from '../../cluster/observe/read-ahead.ts';
 import { type StatusFacts, statusFacts, statusReport } from '../../cluster/status/status.ts';
@@ -19,9 +19,9 @@ import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
+import { type PartialReading, renderPartialReading, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
 import { type ClusterStatus, renderObserved, renderStatus, renderVerdict } from '../screens/status.ts';
-import { renderGlimpse, renderLateMachines } from '../screens/status-so-far.ts';
+import { renderEarlyFact, renderLateMachines } from '../screens/status-so-far.ts';
 import { abortOnSignals } from '../signals.ts';
 
 interface StatusFlags {
@@ -46,15 +46,15 @@ export const command: CommandDefinition = {
 const ASSESSED_MACHINES = 100;
 const ASSESSMENT_LIMITS = { objects: 5_000, extraMs: 1_000 };
 
-/** Where the machines share the CPU of this host, the glance has it for this long. */
+/** Where the machines share the CPU of this host, readEarlyFacts has it to itself for this long. */
 const HEAD_START_MS = 500;
 
-/** Each gets its part as soon as it is known, and none is called after a later one. */
+/** Print the parts of the status in a terminal, as soon as each is known. They are called in this order, or skipped. */
 interface EarlyParts {
-  glimpse(glimpse: Glimpse): void;
+  fact(fact: EarlyFact): void;
   /** Only if some machines do not answer. */
   lateMachines(report: StatusFacts): void;
-  /** All but the probes. Not without a quorum, where the members are read last. */
+  /** All but the results of probes. Skipped without a quorum, because etcd's members are then read last. */
   observed(report: StatusFacts & Pick<ClusterStatus, 'backupKey'>): void;
 }
 
@@ -71,31 +71,36 @@ export function status(ctx: Context, spec: ClusterSpec, options: StatusOptions =
 
 async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOptions): Promise<ClusterStatus> {
   const fleet = openFleet(ctx, spec, options);
-  const looking = inspectAloud(ctx, fleet, options);
-  const inspecting = looking.then(({ inspected }) => inspected);
-  const [assessment, evidence] = await Promise.all([
+  const started = inspectWithEarlyOutput(ctx, fleet, options);
+  const inspecting = started.then(({ inspected }) => inspected);
+  const [assessment, gathered] = await Promise.all([
     spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, inspecting, ASSESSMENT_LIMITS),
-    looking.then((look) => gatherQuickly(ctx, fleet, look)),
+    started.then((inspection) => gatherQuickly(ctx, fleet, inspection)),
     inspecting,
   ]);
-  const key = await uncopiedKey(spec, evidence.observed);
-  return { ...judgedStatus(spec, evidence), assessment, ...(key && { backupKey: key }) };
+  const key = await uncopiedKey(spec, gathered.observed);
+  return { ...judgedStatus(spec, gathered), assessment, ...(key && { backupKey: key }) };
 }
 
-/** Throws ABORTED, FOREIGN_MACHINE. */
-async function inspectAloud(ctx: Context, fleet: Fleet, { early, progress }: StatusOptions): Promise<Look> {
+/** Returns when the probes start. Throws ABORTED, FOREIGN_MACHINE. */
+async function inspectWithEarlyOutput(
+  ctx: Context,
+  fleet: Fleet,
+  { early, progress }: StatusOptions,
+): Promise<RunningInspection> {
   const { spec } = fleet;
   const ahead = readAhead(ctx, fleet);
   const stop = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
-  const glancing = early && glance(own, fleet, ahead, (glimpse) => stop.signal.aborted || early.glimpse(glimpse));
-  if (glancing && fleet.provider) await Promise.race([glancing, sleep(HEAD_START_MS, ctx)]);
-  const onMachine = early && firstLook(own, fleet, (first) => early.lateMachines(statusFacts(spec, first)));
-  const look = await beginInspection(ctx, fleet, { ahead, onMachine, progress });
+  const earlyReads = early && readEarlyFacts(own, fleet, ahead, (fact) => stop.signal.aborted || early.fact(fact));
+  if (earlyReads && fleet.provider) await Promise.race([earlyReads, sleep(HEAD_START_MS, ctx)]);
+  const onMachine = early && watchLateMachines(own, fleet, (first) => early.lateMachines(statusFacts(spec, first)));
+  const inspection = await beginInspection(ctx, fleet, { ahead, onMachine, progress });
   stop.abort();
-  refuseForeignCluster(spec, look.observed);
-  if (isPresent(look.observed.etcd) && !ctx.signal.aborted) early?.observed(statusFacts(spec, look.observed));
-  return look;
+  refuseForeignCluster(spec, inspection.observed);
+  if (isPresent(inspection.observed.etcd) && !ctx.signal.aborted)
+    early?.observed(statusFacts(spec, inspection.observed));
+  return inspection;
 }
 
 export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {
@@ -105,7 +110,7 @@ export async function run(session: Session, { options }: Invocation<StatusFlags>
   let render = renderStatus;
   const write = (text: string) => void (text && session.io.stdout.write(`${text}\n`));
   const early: EarlyParts = {
-    glimpse: (glimpse) => write(renderGlimpse(glimpse, session.theme)),
+    fact: (fact) => write(renderEarlyFact(fact, session.theme)),
     lateMachines: (report) => write(renderLateMachines(report, session.theme)),
     observed: (report) => {
       write(renderObserved(report, session.theme));
@@ -116,18 +121,18 @@ export async function run(session: Session, { options }: Invocation<StatusFlags>
     const report = await status(session.ctx, spec, { progress, ...(isWatched && { early }) });
     return { data: report, text: (theme) => render(report, theme) };
   };
-  return untilTimeout(session, spec, whole, (look) => partialStatus(spec, look, render));
+  return untilTimeout(session, spec, whole, (reading) => partialStatus(spec, reading, render));
 }
 
-function partialStatus(spec: ClusterSpec, look: PartialLook, render: typeof renderStatus): Result {
-  const { cluster, observed, unread } = look;
+function partialStatus(spec: ClusterSpec, reading: PartialReading, render: typeof renderStatus): Result {
+  const { cluster, observed, unread } = reading;
   const exitCode = FAMILIES.incomplete;
   if (observed === undefined)
-    return { data: { cluster, unread }, text: (theme) => renderPartialLook(look, theme), exitCode };
+    return { data: { cluster, unread }, text: (theme) => renderPartialReading(reading, theme), exitCode };
   const report = statusReport(spec, observed);
   return {
     data: { ...report, unread },
-    text: (theme) => `${render(report, theme)}\n\n${renderUnread(look, theme)}`,
+    text: (theme) => `${render(report, theme)}\n\n${renderUnread(reading, theme)}`,
     exitCode,
   };
 }

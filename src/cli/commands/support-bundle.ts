@@ -1,13 +1,13 @@
 import { Argument, Option } from 'commander';
 import { openFleet } from '../../change/open/open-fleet.ts';
-import { endedLook } from '../../cluster/observe/inspect-cluster.ts';
+import { finishedInspection } from '../../cluster/observe/inspect-cluster.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { shellQuote } from '../../core/text.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
-import { judge } from '../../diagnosis/judge.ts';
+import { judgeCluster } from '../../diagnosis/judge.ts';
 import { DEFAULT_WORKERS, type SupportReport, writeSupportBundle } from '../../support/support-bundle.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { COMMIT, VERSION } from '../version.ts';
@@ -57,9 +57,9 @@ export async function run(
     machines: names.length === 0 ? undefined : [...new Set(names)],
     lines: options.lines,
     diagnose: async (observed) => {
-      const { findings: _findings, ...views } = judge(
+      const { findings: _findings, ...views } = judgeCluster(
         spec,
-        await gatherQuickly(session.ctx, fleet, endedLook(observed)),
+        await gatherQuickly(session.ctx, fleet, finishedInspection(observed)),
       );
       return views;
     },

@@ -16,7 +16,7 @@ import { renderConditions } from '../screens/conditions.ts';
 /** These hold whatever the late machines would have said. */
 const SHOWN_EARLY = ['etcd-quorum', 'etcd-leader'];
 
-export interface PartialLook extends ReadSoFar {
+export interface PartialReading extends ReadSoFar {
   readonly cluster: string;
   readonly conditions: readonly CheckedCondition[];
   readonly unread: readonly string[];
@@ -28,19 +28,19 @@ export async function untilTimeout(
   { ctx, options }: Session,
   spec: ClusterSpec,
   whole: (progress?: InspectionProgress) => Promise<Result>,
-  partial: (look: PartialLook) => Result,
+  partial: (reading: PartialReading) => Result,
 ): Promise<Result> {
   if (options.timeoutMs === undefined) return whole();
   const progress = new InspectionProgress();
   const [outcome] = await Promise.allSettled([whole(progress)]);
   const { reason } = ctx.signal;
   // A result from after the deadline would take the reads that it has ended for failures.
-  if (reason instanceof DeadlineError) return partial(partialLook(spec, progress.soFar, reason.message));
+  if (reason instanceof DeadlineError) return partial(partialReading(spec, progress.soFar, reason.message));
   if (outcome.status === 'rejected') throw outcome.reason;
   return outcome.value;
 }
 
-export function partialLook(spec: ClusterSpec, soFar: ReadSoFar, stopped: string): PartialLook {
+export function partialReading(spec: ClusterSpec, soFar: ReadSoFar, stopped: string): PartialReading {
   const { observed } = soFar;
   if (observed !== undefined) refuseForeignCluster(spec, observed);
   const conditions = observed ? evaluate(HEALTH_CONDITIONS, spec, observed) : earlyConditions(spec, soFar);
@@ -66,13 +66,13 @@ function unreadParts(spec: ClusterSpec, { machines, early, observed, isInspected
 }
 
 /** A failure that is known counts more than what is unknown. */
-export function exitCodeOf({ conditions }: PartialLook): number {
+export function exitCodeOf({ conditions }: PartialReading): number {
   return conditions.some(({ state }) => state === 'failed') ? FAMILIES.kube : FAMILIES.incomplete;
 }
 
-export function renderPartialLook(look: PartialLook, theme: Theme): string {
-  const decided = look.conditions.filter((one) => stateOf(one) !== 'unknown');
-  const machines = look.observed ? [] : look.machines;
+export function renderPartialReading(reading: PartialReading, theme: Theme): string {
+  const decided = reading.conditions.filter((one) => stateOf(one) !== 'unknown');
+  const machines = reading.observed ? [] : reading.machines;
   const responding = machines.flatMap(({ name, facts }) => (facts ? name : []));
   const down = machines.filter(({ facts }) => facts === undefined);
   return [
@@ -82,10 +82,10 @@ export function renderPartialLook(look: PartialLook, theme: Theme): string {
     ),
     ...(decided.length === 0 ? [] : [renderConditions(decided, theme)]),
     '',
-    renderUnread(look, theme),
+    renderUnread(reading, theme),
   ].join('\n');
 }
 
-export function renderUnread({ cluster, unread, stopped }: PartialLook, { style }: Theme): string {
+export function renderUnread({ cluster, unread, stopped }: PartialReading, { style }: Theme): string {
   return `${stopped}\n${style.yellow(`the check of cluster ${cluster} is incomplete; not read: ${unread.join(', ')}`)}`;
 }

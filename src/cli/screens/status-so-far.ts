@@ -1,7 +1,7 @@
 // The first lines of `quorate status` in a terminal.
 
 import { listOf } from '../../assess/report/words.ts';
-import type { Glimpse } from '../../cluster/observe/glance.ts';
+import type { EarlyFact } from '../../cluster/observe/early-facts.ts';
 import type { StatusFacts } from '../../cluster/status/status.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { count } from '../../core/terminal/format.ts';
@@ -10,16 +10,16 @@ import { section } from './status.ts';
 
 const named = (names: readonly string[]): string => listOf(escapeControlCharacters(names), 'and', 4);
 
-export function renderGlimpse(glimpse: Glimpse, theme: Theme): string {
+export function renderEarlyFact(fact: EarlyFact, theme: Theme): string {
   const { red } = theme.style;
-  if (glimpse.of === 'endpoint')
-    return section('API', [glimpse.isUsed ? `ready at ${glimpse.url}` : red(`not ready at ${glimpse.url}`)], theme);
-  if (glimpse.of === 'nodes') {
-    const { nodes, notReady } = glimpse;
+  if (fact.of === 'endpoint')
+    return section('API', [fact.isUsed ? `ready at ${fact.url}` : red(`not ready at ${fact.url}`)], theme);
+  if (fact.of === 'nodes') {
+    const { nodes, notReady } = fact;
     const others = notReady.length === 0 ? '' : `; ${red(`NotReady: ${named(notReady)}`)}`;
     return section('Nodes', [`${nodes - notReady.length} of ${nodes} Ready${others}`], theme);
   }
-  const { voters, silent, leader } = glimpse;
+  const { voters, silent, leader } = fact;
   const parts = [
     `${voters - silent.length} of ${count(voters, 'voter')} up`,
     leader === undefined ? red('no leader') : `${named([leader])} leads`,

@@ -1,4 +1,5 @@
-// Where an error says that its cause lies. It knows paths and the system's errors, not components. Pure.
+// Finds the place (advice/remedies.ts) that an error message points to, from its paths and system errors. Pure.
+// Example: "open /var/lib/containerd/x: no such file" points to node-state, which the repair of a node discards.
 import { createHash } from 'node:crypto';
 import { damagedBinaries, type MachineFacts } from '../../node/facts/facts.ts';
 import type { Place } from '../advice/remedies.ts';
@@ -12,21 +13,23 @@ export interface PlacedError {
 }
 
 const EMPTY_SHA256 = createHash('sha256').digest('hex');
+/** Errors that a flag, a certificate or a limit causes. Neither a reboot nor a repair changes those. */
 const OF_SETTINGS =
   /unknown flag|failed to parse kubelet flag|invalid (configuration|argument \S+ for)|x509:|forbidden|Unauthorized|OOMKilled|proxyconnect|swap on/i;
-/** Go's os.PathError, and errors that quote a file. */
+/** The path in Go's os.PathError (`open /etc/x: …`), and in errors that quote a file (`file "/etc/x"`). */
 const PATH =
   /\b(?:open|l?stat|statfs|mkdir|read|write|readlink|symlink|chmod|chown|rename|remove|fork\/exec|file|directory|path)[ :=]+\\?"?(\/[\w./@+-]*\w)/g;
 const RUNTIME_STATE = /^\/(var\/lib\/(containerd|cni)|(var\/)?run\/(containerd|netns|secrets|cni-ipam-state))(\/|$)/;
-/** The repair keeps these in the kubelet's directory. */
+/** `machine reboot --repair` empties the kubelet's directory except for these, so it does not help if they are bad. */
 const KEPT_BY_REPAIR = /^\/(config\.yaml|kubeadm-flags\.env|pki|plugins|seccomp)(\/|$)/;
 
-/** Without an execute bit, or empty. A program that was only replaced may work. */
+/** True for a binary that is empty, or has no execute bit. One that only has another checksum may still work. */
 export function isUnrunnable({ files }: MachineFacts, path: string): boolean {
   const file = files[path];
   return file !== undefined && ((file.mode & 0o111) === 0 || file.sha256 === EMPTY_SHA256);
 }
 
+/** Examples: a manifest that was edited is in managed-settings, /run/x in kernel, and /etc/resolv.conf in host. */
 export function placeOfPath(facts: MachineFacts, path: string): Place {
   const { binaries, layout } = facts;
   const isChanged = damagedBinaries(facts).includes(path) || alteredFiles(facts, [path]).length > 0;
@@ -39,7 +42,7 @@ export function placeOfPath(facts: MachineFacts, path: string): Place {
   return /^\/((var\/)?run\/(?!systemd\/resolve)|sys\/fs\/cgroup|dev\/(null|shm))/.test(path) ? 'kernel' : 'host';
 }
 
-/** Undefined if the error is no evidence. */
+/** Undefined if the error names no setting, path, resource or connection. Example: "context canceled". */
 export function placeOfError(facts: MachineFacts, error: string): PlacedError | undefined {
   if (OF_SETTINGS.test(error)) return { place: 'host', about: 'a setting or a certificate' };
   // Go wraps errors, so the last path is closest to the cause.

@@ -61,6 +61,6 @@ const DEPENDENTS = new Map(CONDITION_IDS.map((id) => [id, CONDITION_IDS.filter((
 /** The condition, and all that need it. */
 export const dependentsOf = (condition: ConditionId): readonly ConditionId[] => DEPENDENTS.get(condition) ?? [];
 
-/** No machine has one of its own. */
+/** These conditions fail for the whole cluster, never for one machine. */
 export const isOfWholeCluster = (condition: ConditionId): boolean =>
   condition === 'etcd-history' || condition === 'etcd-quorum';

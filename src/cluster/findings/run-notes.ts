@@ -7,7 +7,10 @@ import { interruptedRunOf, type KnownRun, liveRun, runOrigin } from '../view/run
 import type { Finding } from './finding.ts';
 import { machinesOf } from './where.ts';
 
-/** Their marks on machines say how they end. Without marks, running them again would discard data. */
+/**
+ * The marks that these commands leave on machines say how to finish them, and their lock does not.
+ * Example: a second `restore` after the first has finished would discard the writes since.
+ */
 const REWINDS = ['restore', 'recover quorum', 'recover split'];
 
 /** The command that finishes an interrupted run, if the lock is enough to tell. */

@@ -5,7 +5,7 @@ import { alteredFiles } from './machine.ts';
 /** After a boot, its etcd member, pod network and pods get this long before anything counts as broken. */
 const START_MS = 120_000;
 
-/** A start that follows an edit by hand gets no such time: waiting does not undo the edit. */
+/** True within START_MS of the unit's start. False if a file was just edited by hand: waiting does not undo that. */
 export function hasJustStarted(observed: Observation, name: string, unit = 'kubelet.service'): boolean {
   const sinceMs = observed.machines[name]?.facts?.units[unit]?.activeSinceMs ?? 0;
   return observed.takenAtMs - sinceMs < scaled(START_MS) && !wasJustEdited(observed, name);

@@ -118,7 +118,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     const whole = seen ?? (await observeCluster(ctx, fleet));
     seen = undefined;
     offsetMs = clocksOf(whole).offsetMs;
-    const judged = await judge(ctx, fleet, whole, options, isLate());
+    const judged = await probeHealth(ctx, fleet, whole, options, isLate());
     // To a probe that was aborted at the deadline, every machine looks unreachable.
     throwIfAborted(ctx);
     idleSinceMs = Date.now();
@@ -193,7 +193,7 @@ export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, 
 }
 
 /** Services are tested only once nothing else fails. `isLate`: also report why pods do not run. */
-async function judge(
+async function probeHealth(
   ctx: Context,
   fleet: Fleet,
   whole: Observation,

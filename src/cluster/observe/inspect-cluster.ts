@@ -79,7 +79,7 @@ export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skip
 }
 
 /** An inspection whose probes are in progress. Whatever needs none of their results can start beside them. */
-export interface Look {
+export interface RunningInspection {
   /** The machines, etcd and the API. */
   readonly observed: Observation;
   /** The same with the probes' results. Rejects only with ABORTED. */
@@ -87,7 +87,10 @@ export interface Look {
 }
 
 /** For an observation that gets no further probes. */
-export const endedLook = (observed: Observation): Look => ({ observed, inspected: Promise.resolve(observed) });
+export const finishedInspection = (observed: Observation): RunningInspection => ({
+  observed,
+  inspected: Promise.resolve(observed),
+});
 
 /**
  * Observes and inspects everything, for status commands. Without a quorum, `etcd` lists the members that still respond,
@@ -102,7 +105,7 @@ export async function beginInspection(
   ctx: Context,
   fleet: Fleet,
   { progress, ahead = readAhead(ctx, fleet), ...options }: InspectOptions = {},
-): Promise<Look> {
+): Promise<RunningInspection> {
   const listeners = [options.onMachine, progress?.listener(ctx, fleet)];
   const onMachine = (machine: ObservedMachine) => {
     for (const listener of listeners) listener?.(machine);

@@ -2,7 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Observation, ObservedMachine } from '../observed.ts';
-import { firstLook } from './first-look.ts';
+import { watchLateMachines } from './late-machines.ts';
 
 export interface ReadSoFar {
   /** The machines whose inspection has ended. */
@@ -26,11 +26,11 @@ export class InspectionProgress {
   /** Returns the listener for the machines of one inspection. */
   listener(ctx: Context, fleet: Fleet): (machine: ObservedMachine) => void {
     const machines: ObservedMachine[] = [];
-    const look = firstLook(ctx, fleet, (early) => this.note(ctx, { early }));
+    const onMachine = watchLateMachines(ctx, fleet, (early) => this.note(ctx, { early }));
     return (machine) => {
       machines.push(machine);
       this.note(ctx, { machines: [...machines] });
-      look(machine);
+      onMachine(machine);
     };
   }
 }

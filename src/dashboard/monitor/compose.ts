@@ -5,12 +5,12 @@ import type { Observation } from '../../cluster/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { judgedStatus } from '../../diagnosis/cluster-status.ts';
-import type { Evidence } from '../../diagnosis/evidence.ts';
+import type { Gathered } from '../../diagnosis/gathered.ts';
 import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
 import type { ClusterState, UnlistedNode } from './picture.ts';
 
 /** `evidence`: what the last full inspection has gathered. `observed` may be newer. */
-export function buildClusterState(spec: ClusterSpec, observed: Observation, evidence?: Evidence): ClusterState {
+export function buildClusterState(spec: ClusterSpec, observed: Observation, evidence?: Gathered): ClusterState {
   const { situations, headroom, ...status } = judgedStatus(spec, { ...evidence, observed });
   const unlisted = unlistedNodes(spec, observed);
   return {

@@ -9,15 +9,15 @@ import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { sharing } from '../../core/sharing.ts';
-import type { Evidence } from '../../diagnosis/evidence.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
+import type { Gathered } from '../../diagnosis/gathered.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface Inspection {
   readonly fleet: Fleet;
   readonly observed: Observation;
-  readonly evidence: Evidence;
+  readonly evidence: Gathered;
   readonly backupKey?: UncopiedKey;
   /** When it ended, by this host's clock. */
   readonly atMs: number;

@@ -8,7 +8,7 @@ import type { LogSource } from '../../machines/last-error.ts';
 import { lastErrorAbout, lastErrorOfPod, lastErrorOfUnit, shortenError } from '../../machines/last-error.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { LogPart, Logs } from '../evidence.ts';
+import type { LogPart, Logs } from '../gathered.ts';
 import { withKnownError } from './known-errors.ts';
 
 export function withLastErrors(

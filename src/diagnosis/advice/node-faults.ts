@@ -29,7 +29,8 @@ interface Findings {
   readonly suspects?: readonly SuspectReport[];
 }
 
-interface Evidence {
+/** Where the cause of a symptom lies, and what shows that. */
+interface LocatedCause {
   readonly place: Place;
   /** A sentence each. */
   readonly found: readonly string[];
@@ -41,7 +42,7 @@ interface Case {
   readonly situation: Situation;
   /** The one node that may be at fault. */
   readonly input?: MachineInput;
-  readonly evidence?: Evidence;
+  readonly located?: LocatedCause;
 }
 
 export function withAdvice<T extends Findings>(
@@ -54,12 +55,12 @@ export function withAdvice<T extends Findings>(
   const cases = findings.situations.map((situation): Case => {
     if (!isSymptom(situation)) return { situation };
     const input = inputs.find(({ machine }) => machine.name === blamedNode(observed, situation));
-    return { situation, input, evidence: evidenceFor(situation, input, hosts.causesOf(situation)) };
+    return { situation, input, located: locateCause(situation, input, hosts.causesOf(situation)) };
   });
   const isShared = isCommonCause(spec, observed, cases);
   const advised = cases.map((one) => ({
     situation: advise(one, isShared, findings.suspects ?? []),
-    cause: one.evidence?.cause,
+    cause: one.located?.cause,
   }));
   const causes = hostSettings(advised, findings.unexplained ?? [], hosts);
   const situations = fold(
@@ -77,17 +78,17 @@ export function withAdvice<T extends Findings>(
   return { ...findings, situations, ...(findings.unexplained && { unexplained }), ...(suspects && { suspects }) };
 }
 
-/** The strongest evidence. `causes`: the most likely first. */
-function evidenceFor(
+/** By the strongest evidence. `causes`: the settings of the host that may explain it, the most likely first. */
+function locateCause(
   situation: Situation,
   input: MachineInput | undefined,
   causes: readonly FoundCause[],
-): Evidence | undefined {
+): LocatedCause | undefined {
   const errors = errorsOf(situation);
   const [cause] = causes;
   const ofSetting = cause && { place: cause.place, found: [`${cause.machine}: ${cause.text}`], cause };
   if (input === undefined) return ofSetting;
-  const damage: Evidence = {
+  const damage: LocatedCause = {
     place: 'node-state',
     found: [`an image or a binary on ${input.machine.name} is probably damaged`],
   };
@@ -96,7 +97,7 @@ function evidenceFor(
   if (situation.layer !== 'runtime' && situation.layer !== 'kubelet' && isDamagedImage(errors)) return damage;
   const altered = [containerd, kubelet, podNetwork, podRetry].flatMap((one) => damageTo(input, one));
   if (altered.length > 0 && !isOfStaticPod(situation)) return { place: 'managed-settings', found: altered };
-  // Other evidence says what was probed, and only an error says why that failed.
+  // The text of services-unreachable names what was probed, such as an address. It is no error that could be placed.
   const error = situation.id === 'services-unreachable' ? undefined : placeOfError(input.facts, errors);
   const ofError = error && { place: error.place, found: [`the error is about ${error.about}${survival(error.place)}`] };
   if (error?.place === 'node-state' || (error && error.place !== 'network' && cause?.isWeak)) return ofError;
@@ -143,32 +144,28 @@ function canRepair({ spec, observed, machine, facts, node }: MachineInput): bool
 }
 
 /** A setting with a fix of its own gets that fix in hostSettings. */
-function advise(
-  { situation, input, evidence }: Case,
-  isShared: boolean,
-  suspects: readonly SuspectReport[],
-): Situation {
-  if (evidence?.cause?.fix !== undefined) return situation;
-  const { cause } = evidence ?? {};
-  // Without a cause, the advice for a lost connection is a guess.
+function advise({ situation, input, located }: Case, isShared: boolean, suspects: readonly SuspectReport[]): Situation {
+  if (located?.cause?.fix !== undefined) return situation;
+  const { cause } = located ?? {};
+  // The advice for a lost connection is a guess. A setting that differs from the peers, such as a route, says more.
   if (cause?.show && (cause.isWeak || symptomsOf([situation]).isNetwork)) {
     const step = inspectWith(onMachine(cause.machine, ...cause.show.argv), cause.show.does);
     const found = `${cause.machine} differs from its healthy peers in its ${cause.area}: ${cause.text}`;
     return { ...situation, found: [...situation.found, found], ...step };
   }
-  const placed = evidence
-    ? { ...situation, place: evidence.place, found: [...situation.found, ...evidence.found] }
+  const placed = located
+    ? { ...situation, place: located.place, found: [...situation.found, ...located.found] }
     : situation;
-  const remedy = evidence ? cheapestRemedy(evidence.place) : 'repair';
+  const remedy = located ? cheapestRemedy(located.place) : 'repair';
   if (remedy === 'up') return { ...placed, ...RESTORE_FILES };
   if (input === undefined || isShared || !canRepair(input)) return placed;
   const { name } = input.machine;
   if (remedy === 'repair') {
-    const look = evidence ? [] : [`to look for the cause: ${situation.command} (${situation.does})`];
+    const search = located ? [] : [`to look for the cause: ${situation.command} (${situation.does})`];
     return {
       ...placed,
       where: { ...rolesOf(placed), machine: name },
-      found: [...placed.found, ...look],
+      found: [...placed.found, ...search],
       ...nodeRepair(name),
     };
   }
@@ -178,7 +175,10 @@ function advise(
     : placed;
 }
 
-/** Those that change where the evidence lies, and cost more than the advice. */
+/**
+ * The last resorts that can remove the cause, and cost more than the advised command.
+ * Example: once the repair of the node is advised, only its rebuild is left.
+ */
 function lastResortsOf(
   { machine, lastResorts }: SuspectReport,
   input: MachineInput | undefined,

@@ -23,7 +23,7 @@ import { unexplainedProblems } from '../unexplained.ts';
 
 type Situations = readonly Situation[];
 
-/** It comes before its symptoms, and before what else may follow from it. */
+/** The finding is printed before its symptoms, and before the findings for which `mayFollow` is true. */
 function causing(finding: Situation, symptoms: Situations, mayFollow: (one: Situation) => boolean): Cause {
   return { finding, symptoms, precedes: (one) => symptoms.includes(one) || mayFollow(one) };
 }
@@ -209,7 +209,10 @@ export function editedObjects(spec: ClusterSpec, observed: Observation, situatio
   return [causing(cause, symptoms, (one) => isLikely && (isAboveMachines(one) || one.id === 'changed-by-hand'))];
 }
 
-/** An edit affects all nodes alike, unless its rollout has stopped at the first pod. */
+/**
+ * True if one machine is part of every problem. An edit is then an unlikely cause, because it affects all nodes alike.
+ * A problem of a workload does not count: its rollout may have stopped at the first pod.
+ */
 function isOfOneMachine(problems: readonly ConditionProblem[]): boolean {
   const isOnly = (name: string) =>
     problems.every(({ machines, subject }) => subject === undefined && machines.length <= 2 && machines.includes(name));

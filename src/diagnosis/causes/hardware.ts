@@ -34,12 +34,12 @@ function follows(spec: ClusterSpec, situation: Situation, fault: Situation): boo
   return isOverLink || isThroughEtcd || isOnlyThere(machines) || isOnlyThere(targets);
 }
 
-/** For what the layers leave: findings about the machine as a whole, and about the paths to it. */
+/** Folds the symptoms that lowestLayers leaves, such as a machine that seems down or a path to it that fails. */
 export function hardwareCauses(spec: ClusterSpec, situations: readonly Situation[]): readonly Cause[] {
   const faults = situations.filter(isHardwareFault);
   return faults.map((fault) => {
     const symptoms = situations.filter((one) => faults.find((cause) => follows(spec, one, cause)) === fault);
-    // They lie below what the layers have folded, so they are listed first.
+    // These symptoms, such as "w1 is down", are more basic than the consequences so far, so they are listed first.
     const consequences = [...titlesOf(symptoms), ...(fault.consequences ?? [])];
     return { finding: { ...fault, ...(symptoms.length > 0 && { consequences }) }, replaces: [fault], symptoms };
   });

@@ -93,7 +93,7 @@ export function hostSettings(
       ...(cause.symptoms ?? []),
       ...open.filter((one) => own.find(({ finding }) => explains(finding, one)) === cause),
     ],
-    // Graver findings keep their rank. No symptom, and no repair without a cause, comes before a known cause.
+    // The setting is printed before symptoms and before the advice to reboot or repair a node, which it may explain.
     precedes: (one) => isSymptom(one) || restated.includes(one) || one.remedy !== undefined,
   }));
 }
@@ -150,7 +150,7 @@ function causeOf(group: readonly Required<Explained>[], hosts: Hosts): SettingCa
     place: cause.place,
     ...(cause.fix && repairWith(onMachines(machines, ...cause.fix.argv), cause.fix.does)),
   };
-  // Each node has pods that others use, such as CoreDNS.
+  // A node with a broken network may run CoreDNS, so Services can fail on every other node too.
   const reach = symptomsOf([situation]).isNetwork ? broken('service-access') : [];
   return {
     finding: { ...finding, covers: [situation, ...reach] },

@@ -8,13 +8,16 @@ import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 import { isHardwareFault } from './hardware.ts';
 
-/** The machines whose fault could explain a finding on `own`. Its own are the most likely. */
+/**
+ * The broken machines that can explain failed requests from the machines `own`: these, if all are broken, or else any.
+ * Example: DNS queries from w2 fail because w1, which runs CoreDNS, is down.
+ */
 function brokenFor(own: readonly string[], lowest: ReadonlyMap<string, Situation>): readonly string[] {
   if (own.length > 0 && own.every((name) => lowest.has(name))) return own;
   return [...lowest].flatMap(([name, { isLocal }]) => (isLocal ? [] : name));
 }
 
-/** etcd uses no API server, so it needs no load balancer. */
+/** A node's load balancer is in a lower layer than etcd, but etcd does not use it. */
 const mayCause = (cause: Situation, finding: Situation): boolean =>
   cause.fails !== 'node-balancers' || finding.breaks !== 'etcd-members';
 

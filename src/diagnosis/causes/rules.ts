@@ -3,8 +3,8 @@
 import type { Situation } from '../../cluster/findings/finding.ts';
 import { isSituation } from '../../cluster/findings/views.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Evidence } from '../evidence.ts';
 import { type Cause, fold } from '../fold.ts';
+import type { Gathered } from '../gathered.ts';
 import { complaintCauses } from '../reports/complaints.ts';
 import { disagreements } from '../reports/disagreements.ts';
 import { sharedFailures } from '../reports/history.ts';
@@ -14,7 +14,7 @@ import { blockedWrites, deletedObjects, editedObjects } from './api-objects.ts';
 import { hardwareCauses } from './hardware.ts';
 import { expiredCauses, lowestLayers } from './layers.ts';
 
-type CauseRule = (situations: readonly Situation[], spec: ClusterSpec, evidence: Evidence) => readonly Cause[];
+type CauseRule = (situations: readonly Situation[], spec: ClusterSpec, gathered: Gathered) => readonly Cause[];
 
 /** These run before logs are read, so that no log is read for a consequence. */
 export const RULES_BEFORE_LOGS: readonly CauseRule[] = [
@@ -39,8 +39,8 @@ export const RULES_AFTER_LOGS: readonly CauseRule[] = [
 export function applyRules(
   rules: readonly CauseRule[],
   spec: ClusterSpec,
-  evidence: Evidence,
+  gathered: Gathered,
   situations: readonly Situation[],
 ): readonly Situation[] {
-  return rules.reduce((all, causesIn) => fold(all, causesIn(all, spec, evidence)), situations);
+  return rules.reduce((all, causesIn) => fold(all, causesIn(all, spec, gathered)), situations);
 }

@@ -3,14 +3,14 @@
 
 import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
 import { displacedNetworkNotes, podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
-import type { Look } from '../../cluster/observe/inspect-cluster.ts';
+import type { RunningInspection } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { machinesToCompare, pathSuspects, suspectNames } from '../advice/suspects.ts';
 import { hostsOf } from '../causes/host-settings.ts';
-import type { Evidence } from '../evidence.ts';
 import { findFaults } from '../faults.ts';
+import type { Gathered } from '../gathered.ts';
 import { readProfiles } from '../peers/gather.ts';
 import { hazardNotes } from '../peers/notes.ts';
 import type { Reports } from '../reports/types.ts';
@@ -21,39 +21,39 @@ import { readReports } from './reports.ts';
 import { examineSuspects, prefetchProfiles } from './suspects.ts';
 
 /** For `status`, `health` and the support bundle. Throws only ABORTED. */
-export async function gatherQuickly(ctx: Context, fleet: Fleet, look: Look): Promise<Evidence> {
+export async function gatherQuickly(ctx: Context, fleet: Fleet, inspection: RunningInspection): Promise<Gathered> {
   const [observed, probes, reports] = await Promise.all([
-    look.inspected,
-    probe(ctx, fleet, look),
-    readReports(ctx, fleet, look, false),
+    inspection.inspected,
+    probe(ctx, fleet, inspection),
+    readReports(ctx, fleet, inspection, false),
   ]);
-  const evidence = { observed, probes, reports };
+  const gathered = { observed, probes, reports };
   // Without a fault, an unfinished reboot needs no advice, so its ConfigMap is not worth a request.
-  if (findFaults(fleet.spec, evidence).situations.length === 0) return evidence;
-  return { ...evidence, reboots: await readReboots(ctx, fleet, observed) };
+  if (findFaults(fleet.spec, gathered).situations.length === 0) return gathered;
+  return { ...gathered, reboots: await readReboots(ctx, fleet, observed) };
 }
 
-export interface FullEvidence extends Evidence {
+export interface AllGathered extends Gathered {
   readonly reports: Reports;
   readonly reboots: RebootProgress;
 }
 
 /** For `diagnose` and stalled waits: also paths, logs and host settings. Throws only ABORTED. */
-export async function gatherAll(ctx: Context, fleet: Fleet, look: Look): Promise<FullEvidence> {
+export async function gatherAll(ctx: Context, fleet: Fleet, inspection: RunningInspection): Promise<AllGathered> {
   const { spec } = fleet;
-  prefetchProfiles(ctx, fleet, look.observed, machinesToCompare(spec, look.observed, [], []));
+  prefetchProfiles(ctx, fleet, inspection.observed, machinesToCompare(spec, inspection.observed, [], []));
   const suspectsIn = (whole: Observation): readonly string[] => {
     const first = findFaults(spec, { observed: whole });
     prefetchProfiles(ctx, fleet, whole, machinesToCompare(spec, whole, first.situations, first.unexplained));
     return pathSuspects(spec, first.situations, first.unexplained);
   };
   const [observed, probes, reports, reboots, ...ofNodes] = await Promise.all([
-    look.inspected,
-    probe(ctx, fleet, look, suspectsIn),
-    readReports(ctx, fleet, look, true),
-    readReboots(ctx, fleet, look.observed),
-    displacedNetworkNotes(ctx, fleet, look.observed),
-    podRetryNotes(ctx, fleet, look.observed),
+    inspection.inspected,
+    probe(ctx, fleet, inspection, suspectsIn),
+    readReports(ctx, fleet, inspection, true),
+    readReboots(ctx, fleet, inspection.observed),
+    displacedNetworkNotes(ctx, fleet, inspection.observed),
+    podRetryNotes(ctx, fleet, inspection.observed),
   ]);
   const logs = await readLogs(ctx, fleet, observed, findFaults(spec, { observed, probes }).situations);
   const { situations, unexplained } = findFaults(spec, { observed, probes, logs });

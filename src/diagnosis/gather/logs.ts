@@ -18,7 +18,7 @@ import { API_SECRETS, learnFromApi } from '../../support/from-api.ts';
 import { learnFromHost } from '../../support/from-host.ts';
 import { hostFileModes, learnFromMachine } from '../../support/from-machine.ts';
 import { quotesApi } from '../advice/last-errors.ts';
-import type { Logs } from '../evidence.ts';
+import type { Logs } from '../gathered.ts';
 
 /** A component that rejects a flag prints several hundred lines of usage. */
 const LINES = 1_000;

@@ -3,7 +3,7 @@
 
 import { probePathFaults } from '../../cluster/network/path-faults.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
-import type { Look } from '../../cluster/observe/inspect-cluster.ts';
+import type { RunningInspection } from '../../cluster/observe/inspect-cluster.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
@@ -14,8 +14,8 @@ import { throwIfAborted } from '../../core/time/wait.ts';
 import { inspectionRequests } from '../../doctor/machines/connections.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
-import type { Probes } from '../evidence.ts';
 import { cutOffMembers } from '../examination.ts';
+import type { Probes } from '../gathered.ts';
 import { heldPods } from './held-pods.ts';
 import { lostVolumes } from './volumes.ts';
 
@@ -23,7 +23,7 @@ import { lostVolumes } from './volumes.ts';
 export async function probe(
   ctx: Context,
   fleet: Fleet,
-  { observed, inspected }: Look,
+  { observed, inspected }: RunningInspection,
   suspectsIn: (whole: Observation) => readonly string[] = () => [],
 ): Promise<Probes> {
   const [found, volumes, held] = await Promise.all([

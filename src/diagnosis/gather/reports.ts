@@ -6,7 +6,7 @@ import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
 import { connectToServer } from '../../cluster/observe/admission.ts';
-import type { Look } from '../../cluster/observe/inspect-cluster.ts';
+import type { RunningInspection } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { timeOf } from '../../cluster/pods/pod-trouble.ts';
 import { hasEnded, isReady, podName } from '../../cluster/pods/pods.ts';
@@ -35,8 +35,13 @@ const OF_WORKLOADS = /^(events|Pending pods|the objects of events|claims):/;
 type Attempt = <T>(what: string, work: () => Promise<T>) => Promise<T | undefined>;
 
 /** `isThorough`: also workers, logs and the API servers' queues. Throws only ABORTED. */
-export async function readReports(ctx: Context, fleet: Fleet, look: Look, isThorough: boolean): Promise<Reports> {
-  const { observed } = look;
+export async function readReports(
+  ctx: Context,
+  fleet: Fleet,
+  inspection: RunningInspection,
+  isThorough: boolean,
+): Promise<Reports> {
+  const { observed } = inspection;
   const unread: string[] = [];
   const attempt: Attempt = async (what, work) => {
     try {
@@ -56,7 +61,7 @@ export async function readReports(ctx: Context, fleet: Fleet, look: Look, isThor
         readMachineReport(ctx, fleet.machine(name), workloads, local?.memoryBytes),
       ),
     ),
-    isPresent(observed.kube) ? readApiReports(ctx, fleet, look, isThorough, attempt) : undefined,
+    isPresent(observed.kube) ? readApiReports(ctx, fleet, inspection, isThorough, attempt) : undefined,
     mapLimit(servers, MACHINES_AT_ONCE, ({ machine }) =>
       attempt(`the queues of the API server on ${machine}`, async () => {
         const kube = await connectToServer(ctx, fleet, machine);
@@ -80,7 +85,7 @@ export async function readReports(ctx: Context, fleet: Fleet, look: Look, isThor
     unread: [...(api?.unread ?? []), ...read.flatMap((one) => one.unread.map((what) => `${what} on ${one.machine}`))],
   };
   const stored =
-    servers.length > 0 && isShortOfSpace(fleet.spec, await look.inspected, reports)
+    servers.length > 0 && isShortOfSpace(fleet.spec, await inspection.inspected, reports)
       ? await attempt('the sizes of objects', async () => readStoredKinds(await connectKube(ctx, fleet)))
       : undefined;
   return { ...reports, stored, unread: [...unread, ...reports.unread] };
@@ -89,7 +94,7 @@ export async function readReports(ctx: Context, fleet: Fleet, look: Look, isThor
 async function readApiReports(
   ctx: Context,
   fleet: Fleet,
-  { observed, inspected }: Look,
+  { observed, inspected }: RunningInspection,
   isThorough: boolean,
   attempt: Attempt,
 ): Promise<Partial<Reports>> {

@@ -69,7 +69,8 @@ export async function examineSuspects(
 
 function blames(spec: ClusterSpec, observed: Observation, situation: Situation, machine: string): boolean {
   const { id, layer, lastError } = situation;
-  // A kubelet that is cut off logs all kinds of errors. Pressure comes from pods.
+  // A kubelet that is cut off logs all kinds of errors, so the reason of its Node counts too.
+  // MemoryPressure, in the layer `machine`, comes from pods, and a rebuild would not end it.
   const error = layer === 'kubelet' ? errorsOf(situation) : (lastError?.text ?? errorsOf(situation));
   const isOwn = id === 'node-broken' && (layer !== 'machine' || lastError !== undefined);
   return isOwn && evidenceOf(spec, observed, { what: 'machine', machine, error }) !== undefined;

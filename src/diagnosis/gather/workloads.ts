@@ -1,7 +1,7 @@
 // The condition `workloads` alone, for the end of `up`.
 
 import type { CheckedCondition } from '../../cluster/findings/condition.ts';
-import { endedLook } from '../../cluster/observe/inspect-cluster.ts';
+import { finishedInspection } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -14,5 +14,5 @@ export async function checkWorkloads(
   fleet: Fleet,
   observed: Observation,
 ): Promise<readonly CheckedCondition[]> {
-  return [workloadsServed({ observed, reports: await readReports(ctx, fleet, endedLook(observed), false) })];
+  return [workloadsServed({ observed, reports: await readReports(ctx, fleet, finishedInspection(observed), false) })];
 }

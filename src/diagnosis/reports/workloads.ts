@@ -10,7 +10,7 @@ import {
   unknown,
 } from '../../cluster/findings/condition.ts';
 import { CURRENT_STATE_CONDITIONS } from '../../cluster/health/health.ts';
-import type { Evidence } from '../evidence.ts';
+import type { Gathered } from '../gathered.ts';
 import { complaintFindings } from './complaints.ts';
 
 export const WORKLOADS = {
@@ -20,7 +20,7 @@ export const WORKLOADS = {
 
 /** `others`: the conditions before it. */
 export function workloadsServed(
-  { reports, probes }: Evidence,
+  { reports, probes }: Gathered,
   others: readonly CheckedCondition[] = [],
 ): CheckedCondition {
   if (reports === undefined) return checked(WORKLOADS, unknown(NOT_CHECKED));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Result, Session } from '../../../src/cli/command.ts';
-import { exitCodeOf, partialLook, untilTimeout } from '../../../src/cli/operations/until-timeout.ts';
+import { exitCodeOf, partialReading, untilTimeout } from '../../../src/cli/operations/until-timeout.ts';
 import { inspect } from '../../../src/cluster/observe/inspect-cluster.ts';
 import { stateOf } from '../../../src/core/check.ts';
 import { silentContext } from '../../../src/core/context.ts';
@@ -50,7 +50,7 @@ it('leaves Ctrl-C an error', async () => {
 it('knows only the quorum while a machine is late', async () => {
   const early = withDead(await healthyCluster(spec), 'w1');
   const machines = Object.values(early.machines).filter(({ name }) => name !== 'w1');
-  const look = partialLook(spec, { machines, early }, '');
+  const look = partialReading(spec, { machines, early }, '');
   const decided = look.conditions.filter((one) => stateOf(one) !== 'unknown').map(({ id }) => id);
   expect([decided, look.unread, exitCodeOf(look)]).toEqual([
     ['etcd-quorum', 'etcd-leader'],
@@ -61,7 +61,9 @@ it('knows only the quorum while a machine is late', async () => {
 
 it('never passes, and reports a failure that it has seen', async () => {
   const healthy = await healthyCluster(spec);
-  const looks = [healthy, withDead(healthy, 'w1')].map((observed) => partialLook(spec, { machines: [], observed }, ''));
+  const looks = [healthy, withDead(healthy, 'w1')].map((observed) =>
+    partialReading(spec, { machines: [], observed }, ''),
+  );
   expect(looks.map((look) => [exitCodeOf(look), look.unread])).toEqual([
     [12, LATER],
     [7, LATER],

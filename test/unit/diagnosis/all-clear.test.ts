@@ -9,7 +9,7 @@ import { type Finding, severityOf } from '../../../src/cluster/findings/finding.
 import { silentContext } from '../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { pendingClaims } from '../../../src/diagnosis/gather/pending-claims.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import type { Reports } from '../../../src/diagnosis/reports/types.ts';
 import { startApi } from '../../helpers/api/kube-server.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
@@ -49,7 +49,7 @@ describe('API servers that were killed five minutes ago', () => {
   });
 
   function screen(observed: Seen, found: readonly Finding[] = []): string {
-    const judgement = judge(spec, { observed, found, reports: { ...NOTHING, machines } });
+    const judgement = judgeCluster(spec, { observed, found, reports: { ...NOTHING, machines } });
     const problems = judgement.conditions.filter(({ state }) => state === 'failed');
     return renderDiagnosis({ cluster: 'a', ...judgement, problems }, PLAIN_THEME);
   }
@@ -71,7 +71,10 @@ describe('API servers that were killed five minutes ago', () => {
 });
 
 it('events that cannot be read leave the verdict unknown', () => {
-  const { conditions } = judge(spec, { observed: healthy, reports: { ...NOTHING, whyIncomplete: 'events: refused' } });
+  const { conditions } = judgeCluster(spec, {
+    observed: healthy,
+    reports: { ...NOTHING, whyIncomplete: 'events: refused' },
+  });
   expect(conditions.at(-1)).toMatchObject({
     id: 'workloads',
     unchecked: true,
@@ -81,7 +84,7 @@ it('events that cannot be read leave the verdict unknown', () => {
 
 it('the condition workloads does not pass beside another that fails', () => {
   const observed = withFacts(healthy, 'w1', () => ({ clockSkewMs: 9_000 }));
-  expect(judge(spec, { observed, reports: NOTHING }).conditions.at(-1)).toMatchObject({
+  expect(judgeCluster(spec, { observed, reports: NOTHING }).conditions.at(-1)).toMatchObject({
     id: 'workloads',
     state: 'skipped',
   });
@@ -147,7 +150,7 @@ it.each([
     healthy,
     [pod],
   );
-  const { findings, conditions } = judge(spec, { observed: healthy, reports: { ...NOTHING, claims } });
+  const { findings, conditions } = judgeCluster(spec, { observed: healthy, reports: { ...NOTHING, claims } });
   expect(findings.map(severityOf)).toEqual([severity]);
   expect(conditions.at(-1)?.state).toBe(severity === 'fault' ? 'failed' : 'ok');
 });

@@ -6,7 +6,7 @@ import type { V1Pod } from '../../../src/cluster/kube/api-types.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { eventClaims, schedulingClaims } from '../../../src/diagnosis/gather/claims.ts';
 import { verifyClaims } from '../../../src/diagnosis/gather/complaints.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import { blameIn } from '../../../src/diagnosis/reports/blame.ts';
 import type { Claim } from '../../../src/diagnosis/reports/types.ts';
 import { startApi } from '../../helpers/api/kube-server.ts';
@@ -107,7 +107,7 @@ async function diagnose({ events = [], claims = [], objects = {}, refusal, seen 
   onTestFinished(close);
   const complaints = await verifyClaims(kube, spec, seen, [...(await eventClaims(kube)).claims, ...claims]);
   const reports = { complaints, failingApplications: [], machines: [], elections: [], throttled: [], unread: [] };
-  return { ...judge(spec, { observed: seen, reports }), requests };
+  return { ...judgeCluster(spec, { observed: seen, reports }), requests };
 }
 
 const NOTHING = { situations: [], notes: [] };

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
 import { numerousKinds, readStoredKinds, samplesOf } from '../../../src/diagnosis/gather/stored-kinds.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import { headroomOf } from '../../../src/diagnosis/reports/headroom.ts';
 import { storedLines } from '../../../src/diagnosis/reports/stored-kinds.ts';
 import type { Reports } from '../../../src/diagnosis/reports/types.ts';
@@ -29,7 +29,7 @@ function reportsOf(recordsOf: (machine: string) => readonly string[], more: Part
 
 function look(reports: Reports, observed: Seen = healthy, of: ClusterSpec = spec) {
   const { nearest, unread } = headroomOf(of, observed, reports);
-  const { notes, situations } = judge(of, { observed, reports });
+  const { notes, situations } = judgeCluster(of, { observed, reports });
   return { line: nearest?.text, unread, notes: notes.map(({ text }) => text), situations };
 }
 

@@ -7,11 +7,13 @@ import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { parseMachineFacts } from '../../../src/cluster/machines/machine-facts.ts';
 import { readSandboxFailures } from '../../../src/cluster/pods/sandbox-failures.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { NO_HOSTS } from '../../../src/diagnosis/causes/host-settings.ts';
 import { lowestLayers } from '../../../src/diagnosis/causes/layers.ts';
 import { fold } from '../../../src/diagnosis/fold.ts';
 import { readLogs } from '../../../src/diagnosis/gather/logs.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import { situationsOf } from '../../../src/diagnosis/situations.ts';
+import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import { lastErrorOfPod, lastErrorOfUnit } from '../../../src/machines/last-error.ts';
 import type { UnitState } from '../../../src/node/facts/facts.ts';
@@ -183,7 +185,7 @@ describe('the last error', () => {
       ];
       const fleet = createFleet(spec, () => createFakeDriver({ power: 'running', rules }));
       const logs = await readLogs(silentContext(), fleet, seen, situationsOf(spec, seen));
-      return judge(spec, { observed: seen, logs }).situations[0]?.lastError?.text;
+      return judgeCluster(spec, { observed: seen, logs }).situations[0]?.lastError?.text;
     };
     expect(await quoteWith(`${btoa('/etc/a')}\t${btoa('password: correct-horse')}\n${btoa('end')}\t`)).toBe(
       'Error: rejected [redacted] \\u{1b}[2J',
@@ -202,4 +204,42 @@ it("blames a node's failing DNS on its own fault first, and never on another tha
   expect(folded(fault('w1'))).toEqual(['w1>DNS']);
   expect(folded(fault('w1'), fault('w2'))).toEqual(['w1', 'w2>DNS']);
   expect(folded(fault('w1', { isLocal: true }))).toEqual(['w1', 'DNS']);
+});
+
+describe('an unfinished operation', () => {
+  const operation: Situation = {
+    id: 'changed-by-hand',
+    layer: 'operation',
+    where: ['w1'],
+    breaks: 'machines',
+    title: 'up was interrupted',
+    found: [],
+    kind: 'repair',
+    command: 'quorate up',
+    does: 'finishes it',
+  };
+  const unready = ['w1', 'w2'].reduce((seen, name) => withNode(seen, name, { ready: false }), healthy);
+
+  it('comes first, and explains what is broken on its machines only', () => {
+    const situations = situationsOf(spec, unready, [operation]);
+    expect(situations).toMatchObject([
+      { title: operation.title, consequences: ['w1 is NotReady'] },
+      { title: 'w2 is NotReady' },
+    ]);
+    expect(unexplainedProblems(spec, unready, situations)).toEqual([]);
+  });
+
+  it('comes first without a quorum too', () => {
+    const [first, ...others] = situationsOf(spec, { ...healthy, etcd: undefined }, [operation]);
+    expect([first?.title, ...others.map(({ id }) => id)]).toEqual([operation.title, 'etcd-silent']);
+  });
+});
+
+it('notes the hazards of machines that have no fault', () => {
+  const hazards = ['w1', 'w2'].map(
+    (name) => ({ id: 'differs-from-peers', severity: 'risk', title: name, where: { seenOn: [name] } }) as const,
+  );
+  const observed = withNode(healthy, 'w1', NOT_READY);
+  const { notes } = judgeCluster(spec, { observed, comparisons: { suspects: [], hosts: NO_HOSTS, hazards } });
+  expect(notes.filter(({ id }) => id === 'differs-from-peers').map(({ text }) => text)).toEqual(['w2']);
 });

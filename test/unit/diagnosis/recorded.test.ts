@@ -6,7 +6,7 @@ import { runChecks } from '../../../src/cluster/findings/condition.ts';
 import { CONDITION_IDS } from '../../../src/cluster/findings/needs.ts';
 import { CHECKS, HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import { healthy, spec, WITH_RULE, WITHOUT_RULE } from './faults.ts';
 
 const cases = Object.entries({ ...WITH_RULE, ...WITHOUT_RULE }).map(
@@ -15,7 +15,7 @@ const cases = Object.entries({ ...WITH_RULE, ...WITHOUT_RULE }).map(
 
 it('is as recorded', async () => {
   const screens = cases.map(([name, observed]) => {
-    const { conditions, ...judgement } = judge(spec, { observed });
+    const { conditions, ...judgement } = judgeCluster(spec, { observed });
     const problems = conditions.filter(({ state }) => state === 'failed');
     const failed = problems.map(({ id, detail }) => `fails ${id}: ${detail}`);
     return [`## ${name}`, ...failed, renderDiagnosis({ cluster: spec.name, ...judgement, problems }, PLAIN_THEME)].join(
@@ -35,6 +35,6 @@ it('has no finding that fails the condition of another check, which a wait would
 });
 
 it('has a check for each condition', () => {
-  expect(judge(spec, { observed: healthy }).conditions.at(-1)?.id).toBe('workloads');
+  expect(judgeCluster(spec, { observed: healthy }).conditions.at(-1)?.id).toBe('workloads');
   expect([...HEALTH_CONDITIONS.map(({ id }) => id), 'workloads']).toEqual(CONDITION_IDS);
 });

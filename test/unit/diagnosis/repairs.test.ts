@@ -7,7 +7,7 @@ import { restartPhase } from '../../../src/change/lifecycle/restart-component.ts
 import { parsePortHolders, withConflicts } from '../../../src/cluster/machines/port-holders.ts';
 import { memberList } from '../../../src/cluster/status/etcd-status.ts';
 import { wrongPeerUrls } from '../../../src/cluster/view/peer-urls.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import type { Layout, LayoutComponentName } from '../../../src/node/facts/layout.ts';
 import { CA_NAMES, certificatePath, SA_KEY_PATH } from '../../../src/pki/names.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
@@ -49,7 +49,7 @@ function listening(seen: Seen, record: string, running: Partial<Record<LayoutCom
 
 const memberDown = withMembers(healthy, (one) => (one.name === 'cp3' ? { ...one, status: undefined } : one));
 const HOSTS_ETCD = '127.0.0.1:2379 77 etcd /system.slice/etcd.service 9000';
-const situationsIn = (observed: Seen) => judge(spec, { observed }).situations;
+const situationsIn = (observed: Seen) => judgeCluster(spec, { observed }).situations;
 
 describe("the host's own etcd on the member's port", () => {
   const taken = listening(memberDown, HOSTS_ETCD);
@@ -133,7 +133,7 @@ it("a member that is down is no consequence of its node's load balancer", async 
   const observed = withFacts(down, 'cp3', ({ endpoint }) => ({
     endpoint: endpoint && { ...endpoint, nodeBackends: { cp1: 'DOWN', cp2: 'DOWN', cp3: 'DOWN' } },
   }));
-  expect(judge(balanced, { observed }).situations.map(({ id }) => id)).toEqual([
+  expect(judgeCluster(balanced, { observed }).situations.map(({ id }) => id)).toEqual([
     'etcd-member-lost',
     'load-balancer-trouble',
   ]);

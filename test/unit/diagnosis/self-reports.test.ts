@@ -5,9 +5,9 @@ import { evaluate, lowestCause } from '../../../src/cluster/findings/condition.t
 import { hasJustStarted } from '../../../src/cluster/findings/starting.ts';
 import { HEALTH_CONDITIONS, healthNotes } from '../../../src/cluster/health/health.ts';
 import { findByName } from '../../../src/core/per-object.ts';
-import { nextLook } from '../../../src/diagnosis/advice/next-look.ts';
+import { nextInspection } from '../../../src/diagnosis/advice/next-inspection.ts';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import { recentEvents } from '../../../src/diagnosis/reports/history.ts';
 import { isErrorLine } from '../../../src/machines/last-error.ts';
 import { WRITTEN_DIR } from '../../../src/node/paths.ts';
@@ -30,7 +30,10 @@ function diagnose(recordsOf: (machine: string) => readonly string[], seen: Seen 
     parseMachineReport(name, [`boot\t${secondsAgo(bootedAgo)}`, ...recordsOf(name), 'complete'].join('\n'), []),
   );
   const reports = { complaints: [], failingApplications: [], machines, elections: [], throttled: [], unread: [] };
-  return { ...judge(spec, { observed: seen, reports }), recent: recentEvents(seen, reports).map(({ text }) => text) };
+  return {
+    ...judgeCluster(spec, { observed: seen, reports }),
+    recent: recentEvents(seen, reports).map(({ text }) => text),
+  };
 }
 
 const withoutApiServers = (...names: string[]): Seen => ({
@@ -151,7 +154,8 @@ describe('a key that differs', () => {
       files: { ...files, [SA_KEY_PATH]: { ...(files[SA_KEY_PATH] ?? expect.fail()), sha256: name } },
     }));
   const situationsIn = (observed: Seen) =>
-    judge(spec, { observed, probes: { probed: observed, faults: [], damagedMembers: [], volumes: [] } }).situations;
+    judgeCluster(spec, { observed, probes: { probed: observed, faults: [], damagedMembers: [], volumes: [] } })
+      .situations;
 
   it('is copied from the majority', () => {
     expect(situationsIn(withKey(healthy, 'cp1'))).toMatchObject([
@@ -179,14 +183,14 @@ it.each([
   );
   const member = { name: 'cp3', localUrl: '', clientUrls: [], metricsUrls: [], peerUrls: [`${url}:2380`] };
   const seen = withFacts(listed, 'cp3', ({ layout }) => ({ hasEtcdData, layout: { ...layout, member } }));
-  expect(judge(spec, { observed: seen }).situations).toMatchObject([{ id: 'machines-disagree', command }]);
+  expect(judgeCluster(spec, { observed: seen }).situations).toMatchObject([{ id: 'machines-disagree', command }]);
 });
 
 it('without a known repair, the command shows the log of the lowest problem, and waits only for a start', () => {
   const problem = { condition: 'api-servers', title: '', text: '', machines: ['cp2'] } as const;
   const starting = withFacts(healthy, 'cp2', () => ({ manifestsChangedMs: healthy.takenAtMs }));
-  expect(nextLook(spec, healthy, problem).command).toBe('quorate machine logs cp2 --component kube-apiserver');
-  expect(nextLook(spec, starting, problem).command).toBe('quorate health --wait');
+  expect(nextInspection(spec, healthy, problem).command).toBe('quorate machine logs cp2 --component kube-apiserver');
+  expect(nextInspection(spec, starting, problem).command).toBe('quorate health --wait');
 });
 
 it('a wait names the lowest problem, and counts the rest', () => {
@@ -217,15 +221,15 @@ describe('a Lease that another program holds', () => {
   });
 
   it('is deleted once it is stale', () => {
-    expect(judge(spec, { observed: heldBy('other-7vkl4', 0) }).situations).toMatchObject([
+    expect(judgeCluster(spec, { observed: heldBy('other-7vkl4', 0) }).situations).toMatchObject([
       { title: expect.stringContaining('other-7vkl4'), command: expect.stringMatching(/delete lease kube-scheduler$/) },
     ]);
-    expect(judge(spec, { observed: heldBy('cp2', 0) }).situations).toMatchObject([{ kind: 'inspect' }]);
+    expect(judgeCluster(spec, { observed: heldBy('cp2', 0) }).situations).toMatchObject([{ kind: 'inspect' }]);
   });
 
   it('is a note while it is renewed', () => {
     const seen = heldBy('other-7vkl4', healthy.takenAtMs);
-    expect(judge(spec, { observed: seen }).situations).toEqual([]);
+    expect(judgeCluster(spec, { observed: seen }).situations).toEqual([]);
     expect(healthNotes(spec, seen).map(({ id }) => id)).toContain('lease-taken');
   });
 });

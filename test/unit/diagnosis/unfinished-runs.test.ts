@@ -7,7 +7,7 @@ import { shutdownNotes } from '../../../src/cluster/health/machines/graceful-shu
 import { parseNextBoot } from '../../../src/cluster/machines/next-boot.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
 import { withUnfinishedRuns } from '../../../src/diagnosis/causes/unfinished-runs.ts';
-import { judge } from '../../../src/diagnosis/judge.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../src/node/kubelet/node-labels.ts';
@@ -35,7 +35,7 @@ function commands(seen: Seen, entry?: Partial<RebootEntry>, more: readonly Situa
   const { situations } = withAdvice(spec, seen, { situations: [...situationsOf(spec, seen), ...more] });
   const found = withUnfinishedRuns(spec, seen, reboots, situations);
   expect(unexplainedProblems(spec, seen, found)).toEqual([]);
-  const notes = judge(spec, { observed: seen, reboots }).notes;
+  const notes = judgeCluster(spec, { observed: seen, reboots }).notes;
   return [...found.map(({ command }) => command), ...notes.flatMap(({ fix }) => fix ?? [])];
 }
 

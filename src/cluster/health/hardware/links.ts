@@ -6,7 +6,7 @@ import type { PingResult } from '../../machines/links.ts';
 import type { Observation } from '../../observed.ts';
 import { CHECK_SWITCH, takeOutOfService } from './advice.ts';
 
-type Evidence = Pick<Situation, 'title' | 'found'>;
+type LinkFault = Pick<Situation, 'title' | 'found'>;
 
 /** A full queue drops one run of packets. A bad link drops them here and there. */
 const isLossy = ({ gaps }: PingResult): boolean => gaps >= 3;
@@ -15,14 +15,14 @@ export const faultyLinks: SituationRule = (spec, observed) =>
   spec.machines.flatMap((machine): readonly Situation[] => {
     const { name } = machine;
     const flaps = flapping(observed, name);
-    const evidence = flaps ?? packetLoss(observed, name);
-    if (evidence === undefined) return [];
+    const fault = flaps ?? packetLoss(observed, name);
+    if (fault === undefined) return [];
     const isShared = flaps && spec.machines.some((other) => other !== machine && flapping(observed, other.name));
     const step = isShared ? CHECK_SWITCH : takeOutOfService(spec, observed, machine, flaps ? 'flapping' : 'lossy');
-    return [{ id: 'link-faulty', where: name, ...evidence, layer: 'host', breaks: 'machines', ...step }];
+    return [{ id: 'link-faulty', where: name, ...fault, layer: 'host', breaks: 'machines', ...step }];
   });
 
-function flapping({ machines }: Observation, name: string): Evidence | undefined {
+function flapping({ machines }: Observation, name: string): LinkFault | undefined {
   const losses = (machines[name]?.facts ?? machines[name])?.carrierLosses ?? 0;
   if (losses < FLAPPING_LOSSES) return undefined;
   return {
@@ -32,7 +32,7 @@ function flapping({ machines }: Observation, name: string): Evidence | undefined
 }
 
 /** A witness counts only if it reaches another machine without loss. Otherwise its own link may be the bad one. */
-function packetLoss({ pings = [] }: Observation, name: string): Evidence | undefined {
+function packetLoss({ pings = [] }: Observation, name: string): LinkFault | undefined {
   const sound = new Set(pings.filter(({ lost }) => lost === 0).map(({ from }) => from));
   const results = pings.filter(({ from, to }) => to === name && sound.has(from));
   if (results.length < 2 || !results.every(isLossy)) return undefined;

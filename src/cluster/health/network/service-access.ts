@@ -21,7 +21,7 @@ type Verdict =
   | { readonly state: 'failed'; readonly attempt?: ServiceAttempt; readonly isPodsOnly?: boolean };
 
 /** Pod results take priority: a machine that does not forward pod traffic can still reach Services itself. */
-function judge({ attempts }: NodeAccess, policies: PolicyCoverage | undefined): Verdict {
+function accessVerdict({ attempts }: NodeAccess, policies: PolicyCoverage | undefined): Verdict {
   if (attempts.length === 0) return { state: 'failed' };
   // A machine without a default route, or a pod whose network is being set up.
   const routed = attempts.filter(({ service }) => service !== 'no-route');
@@ -37,7 +37,7 @@ function judge({ attempts }: NodeAccess, policies: PolicyCoverage | undefined): 
 
 function verdictsOf({ inspection }: Observation): readonly (NodeAccess & { readonly verdict: Verdict })[] {
   const { nodes = [], policies } = inspection?.services ?? {};
-  return nodes.map((node) => ({ ...node, verdict: judge(node, policies) }));
+  return nodes.map((node) => ({ ...node, verdict: accessVerdict(node, policies) }));
 }
 
 interface AccessFailure {

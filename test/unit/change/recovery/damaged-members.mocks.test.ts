@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import type { DriverOptions } from '../../../../src/change/open/open-fleet.ts';
 import { recoverQuorum } from '../../../../src/change/recovery/recover-quorum.ts';
 import { renderDiagnosis } from '../../../../src/cli/screens/diagnosis.ts';
-import { beginInspection, endedLook } from '../../../../src/cluster/observe/inspect-cluster.ts';
+import { beginInspection, finishedInspection } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
@@ -32,7 +32,7 @@ function outage(logs: Readonly<Record<string, string>>, responding = ['cp1'], se
   const apiServers = seen.apiServers.map((one) => ({ ...one, ready: false }));
   const observed = { ...seen, apiServers, endpoint: { ready: false }, etcd: undefined, kube: API_DOWN };
   vi.mocked(observe).mockResolvedValue(observed);
-  vi.mocked(beginInspection).mockResolvedValue(endedLook(observed));
+  vi.mocked(beginInspection).mockResolvedValue(finishedInspection(observed));
   const time = new Date(seen.takenAtMs).toISOString();
   const rules: FakeRule[] = [
     {

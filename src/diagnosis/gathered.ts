@@ -9,7 +9,7 @@ import type { SuspectReport } from './advice/suspects.ts';
 import type { Hosts } from './causes/host-settings.ts';
 import type { Reports } from './reports/types.ts';
 
-export interface Evidence {
+export interface Gathered {
   readonly observed: Observation;
   readonly probes?: Probes;
   readonly reports?: Reports;

@@ -23,7 +23,7 @@ const LOGS: Readonly<Partial<Record<ConditionId, string>>> = {
 };
 
 /** `problem`: the lowest one. Waiting is advised only while something starts. */
-export function nextLook(
+export function nextInspection(
   spec: ClusterSpec,
   observed: Observation,
   { condition, machines, subject }: ConditionProblem,

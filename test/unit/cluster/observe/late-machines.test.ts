@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { firstLook } from '../../../../src/cluster/observe/first-look.ts';
+import { watchLateMachines } from '../../../../src/cluster/observe/late-machines.ts';
 import type { Observation } from '../../../../src/cluster/observed.ts';
 import { statusReport } from '../../../../src/cluster/status/status.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -44,7 +44,7 @@ function watch() {
   const shown = new Promise<Observation>((resolve) => {
     show = resolve;
   });
-  const onMachine = firstLook(silentContext(), fleet, show);
+  const onMachine = watchLateMachines(silentContext(), fleet, show);
   const answerAllBut = (...names: readonly string[]) => {
     for (const machine of Object.values(machines)) if (!names.includes(machine.name)) onMachine(machine);
   };

@@ -6,17 +6,17 @@ import { clusterView } from '../view/view.ts';
 import type { ReadAhead } from './read-ahead.ts';
 import { readNodes } from './read-kube.ts';
 
-export type Glimpse =
+export type EarlyFact =
   | { readonly of: 'etcd'; readonly voters: number; readonly silent: readonly string[]; readonly leader?: string }
   | { readonly of: 'endpoint'; readonly url: string; readonly isUsed: boolean }
   | { readonly of: 'nodes'; readonly nodes: number; readonly notReady: readonly string[] };
 
 /** Calls `show` with each answer. What fails is left to the inspection, so this never throws. */
-export async function glance(
+export async function readEarlyFacts(
   ctx: Context,
   fleet: Fleet,
   ahead: ReadAhead,
-  show: (glimpse: Glimpse) => void,
+  show: (fact: EarlyFact) => void,
 ): Promise<void> {
   const { spec } = fleet;
   const ofEtcd = async (): Promise<void> => {

@@ -13,19 +13,19 @@ const LATE_MS = 700;
  * Returns the listener for an observation's machines. If some are down or late, `show` is called once, with etcd as
  * the others see it. Late machines are `unreachable` there.
  */
-export function firstLook(
+export function watchLateMachines(
   ctx: Context,
   fleet: Fleet,
   show: (observed: Observation) => void,
 ): (machine: ObservedMachine) => void {
   const seen = new Map<string, ObservedMachine>();
   let timer: NodeJS.Timeout | undefined;
-  let hasLooked = false;
+  let hasAsked = false;
   const startMs = Date.now();
-  const look = async (): Promise<void> => {
+  const showEtcd = async (): Promise<void> => {
     const all = fleet.machines.map(({ name }): ObservedMachine => seen.get(name) ?? { name, state: 'unreachable' });
-    if (hasLooked || ctx.signal.aborted || all.every(({ facts }) => facts !== undefined)) return;
-    hasLooked = true;
+    if (hasAsked || ctx.signal.aborted || all.every(({ facts }) => facts !== undefined)) return;
+    hasAsked = true;
     const machines = Object.fromEntries(all.map((machine) => [machine.name, machine]));
     const observed = await observe(ctx, fleet, { parts: ['etcd'], machines }).catch(() => undefined);
     // Without an answer the quorum may be lost, or its members late.
@@ -35,8 +35,8 @@ export function firstLook(
   return (machine) => {
     seen.set(machine.name, machine);
     clearTimeout(timer);
-    if (seen.size === fleet.machines.length) void look();
+    if (seen.size === fleet.machines.length) void showEtcd();
     else if (2 * [...seen.values()].filter(({ facts }) => facts).length > fleet.machines.length)
-      timer = setTimeout(look, Math.max(scaled(LATE_MS), Date.now() - startMs)).unref();
+      timer = setTimeout(showEtcd, Math.max(scaled(LATE_MS), Date.now() - startMs)).unref();
   };
 }
