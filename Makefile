@@ -1,13 +1,11 @@
 # `make` lists the targets. Each one installs what it needs.
 .DEFAULT_GOAL := help
-# Suites that create their own clusters.
-SUITES = adopt aws assess contract systems install manual clusters look usage reports policies operations power change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws require-debian up container down status check test test-life test-life-extras test-slow test-full test-status test-all list-tests require-proof test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws require-debian up container down status check test test-life test-power test-slow test-full test-status test-all list-tests require-proof test-vm test-arm64 test-conformance bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY MINUTES
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
-# The setup target of a suite, unless ONLY names other suites.
+# The setup target of a folder of test/, unless ONLY names other folders.
 for-suite = $(if $(filter-out all outdated failed,$(ONLY)),$(if $(filter $1 $1/%,$(ONLY)),setup-$1),setup-$1)
 
 help: ## list these targets
@@ -52,8 +50,8 @@ test: setup-tests ## run check and the slow unit tests, then the dashboard in a 
 test-life: setup-tests ## the production guide's cluster through the main operations; FROM=STEP starts there, ONLY="STEP..." runs those (root)
 	@QUORATE_TEST_STEPS='$(if $(filter all,$(ONLY)),,$(ONLY))' ONLY= $(TEST) life
 
-test-life-extras: setup-tests
-	@ONLY=life/extras $(TEST) life
+test-power: setup-tests ## power cuts that lose unsynced data, during and after commands; half an hour (root)
+	@$(TEST) power
 
 test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network
 	@$(TEST) slow
@@ -64,7 +62,7 @@ test-full: setup-tests ## prove a commit for a release; takes hours, and resumes
 test-status: node_modules/.ready ## show which cluster and VM tests never ran, failed, or are older than the code that they cover
 	@$(TEST) --status
 
-test-all: setup-tests $(call for-suite,install) $(call for-suite,aws) ## the other cluster tests, oldest result first; MINUTES=60 limits the time; ONLY=a suite or a test (root)
+test-all: setup-tests $(call for-suite,install) $(call for-suite,aws) ## the other cluster tests, oldest result first; MINUTES=60 limits the time; ONLY=a folder or a test (root)
 	@$(TEST) --all
 
 # For .github/workflows/nightly.yml.
@@ -85,14 +83,6 @@ test-arm64: node_modules/.ready ## binaries and images for arm64 machines, under
 
 test-conformance: setup ## Kubernetes' conformance tests on local machines with Cilium; an hour or two, and it resumes (root)
 	@$(TEST) conformance
-
-test-aws: setup setup-aws ## the Terraform module and the cloud controller manager, against an emulator of AWS (root)
-	@$(TEST) aws
-
-# Short for `make test-all ONLY=SUITE`.
-test-install: setup-install
-test-browser test-balancers test-binaries $(filter-out test-aws,$(SUITES:%=test-%)): setup-tests
-	@$(TEST) $(@:test-%=%)
 
 drills: setup ## run all drills on the demo cluster, or those in ARGS; two to three hours (root)
 	@./quorate drill run --cluster demo $(or $(ARGS),--all --beyond-tolerance) --yes
@@ -136,7 +126,7 @@ pictures: site/node_modules/.ready ## draw the diagrams in docs/images from the 
 	@node site/pictures.mjs
 
 screenshots: setup-tests ## render the dashboard, an assessment and a drill report into docs/images
-	@QUORATE_SCREENSHOTS=docs/images npx --no-install vitest run --project browser test/browser/screenshots.test.ts
+	@QUORATE_SCREENSHOTS=docs/images npx --no-install vitest run --project browser test/dashboard/browser/screenshots.test.ts
 
 fmt: node_modules/.ready ## format the source code
 	@npm run --silent format

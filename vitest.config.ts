@@ -1,6 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { SUITES, testsOf } from './scripts/test/suites.ts';
+import { FIXTURE_NAMES, FIXTURES, type FixtureName } from './scripts/test/fixtures.ts';
+import { findTests } from './scripts/test/suites.ts';
 import { ByPath } from './test/support/sequencer.ts';
 
 /** Unit tests that call `vi.mock`. Each file needs its own process: `vi.resetModules` keeps the mocks. */
@@ -25,12 +26,32 @@ const SHARING = { ...UNIT, setupFiles: ['test/unit/setup.ts'], isolate: false };
 const SHORT = { execArgv: ['--no-turbo-inlining', '--max-semi-space-size=64'] };
 
 const SHARED_CLUSTER = 'test/support/shared-cluster.ts';
-/** What a suite of scripts/test/suites.ts needs besides its files. */
-const OF_SUITES: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
-  monitoring: { globalSetup: ['test/browser/build.ts', SHARED_CLUSTER] },
+const BUILT_PAGE = 'test/dashboard/browser/build.ts';
+/** Where the project of a fixture differs from the others. */
+const OF_FIXTURES: Readonly<Partial<Record<FixtureName, TestProjectInlineConfiguration['test']>>> = {
+  'shared-page': { globalSetup: [BUILT_PAGE, SHARED_CLUSTER] },
   // Upstream's tests run side by side. Each starts pods and checks whether they reach each other.
-  policies: { globalSetup: ['test/policies/cluster.ts'], maxConcurrency: 2 },
+  policies: { globalSetup: ['test/network/policies/cluster.ts'], maxConcurrency: 2 },
+  browser: { globalSetup: [BUILT_PAGE], testTimeout: WAIT_MS, hookTimeout: WAIT_MS },
+  binaries: { ...UNIT, fileParallelism: true },
 };
+const TESTS = findTests(import.meta.dirname);
+
+function projectOf(name: FixtureName): TestProjectInlineConfiguration['test'] {
+  const { cluster, isShared, hasSite } = FIXTURES[name];
+  return {
+    name,
+    env: {
+      ...(cluster !== undefined && { QUORATE_TEST_CLUSTER: cluster }),
+      // Outside the checkout, which the operator may be unable to read.
+      ...(hasSite && { QUORATE_TEST_SITE: `/var/lib/quorate-test-${name}` }),
+    },
+    include: TESTS.filter(({ fixture }) => fixture === name).map(({ path }) => path),
+    globalSetup: isShared ? [SHARED_CLUSTER] : [],
+    ...ON_MACHINES,
+    ...OF_FIXTURES[name],
+  };
+}
 
 /** Scripts for machines and style sheets are imported as text, as in the bundles (scripts/bundle-options.mjs). */
 const filesAsText = {
@@ -45,29 +66,7 @@ const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
   { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: [SLOW_MOCKS], ...UNIT, ...SHORT },
   { name: 'unit-mocks-slow', include: [SLOW_MOCKS], ...UNIT },
   { name: 'unit-slow', include: [SLOW], ...SHARING },
-  {
-    name: 'browser',
-    include: ['test/browser/**/*.test.ts'],
-    exclude: Object.values(SUITES).flatMap(({ borrows = [] }) => borrows),
-    globalSetup: ['test/browser/build.ts'],
-    testTimeout: WAIT_MS,
-    hookTimeout: WAIT_MS,
-    fileParallelism: false,
-  },
-  { name: 'binaries', include: ['test/binaries/*.test.ts'], ...UNIT },
-  { name: 'balancers', include: ['test/balancers/*.test.ts'], ...ON_MACHINES },
-  ...Object.entries(SUITES).map(([name, { cluster, isShared, hasSite }]) => ({
-    name,
-    env: {
-      ...(cluster !== undefined && { QUORATE_TEST_CLUSTER: cluster }),
-      // Outside the checkout, which the operator may be unable to read.
-      ...(hasSite && { QUORATE_TEST_SITE: `/var/lib/quorate-test-${name}` }),
-    },
-    include: testsOf(import.meta.dirname, name).map(({ path }) => path),
-    globalSetup: isShared ? [SHARED_CLUSTER] : [],
-    ...ON_MACHINES,
-    ...OF_SUITES[name],
-  })),
+  ...FIXTURE_NAMES.map(projectOf),
 ];
 
 // What each suite proves: docs/development/testing.md. `unit` needs neither root nor network, `browser` only Chromium.

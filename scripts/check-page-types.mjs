@@ -3,7 +3,7 @@
 // page takes types from, is left to the run without them (`tsc --noEmit`).
 import { spawnSync } from 'node:child_process';
 
-const OWN = /^(src\/dashboard\/ui|test\/browser)\//;
+const OWN = /^(src\/dashboard\/ui|test\/dashboard\/browser|test\/assess\/html\.test\.ts)[/(]/;
 
 const ARGS = ['--noEmit', '--checkers', '1', '-p', 'tsconfig.ui.json'];
 

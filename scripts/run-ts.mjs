@@ -1,6 +1,7 @@
 // Runs a TypeScript file of this checkout: node scripts/run-ts.mjs FILE [ARGUMENTS].
-// It bundles the file first, because Node.js imports neither JSX nor shell scripts. Ctrl-C reaches the file.
-import { spawnSync } from 'node:child_process';
+// It bundles the file first, because Node.js imports neither JSX nor shell scripts. Ctrl-C and SIGTERM reach the file.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +26,10 @@ try {
     minify: true,
   });
   const argv = ['--enable-source-maps', join(directory, 'main.mjs'), ...args];
-  const { status } = spawnSync(process.execPath, argv, { stdio: 'inherit' });
+  const child = spawn(process.execPath, argv, { stdio: 'inherit' });
+  // A terminal sends SIGINT to the whole process group, but make passes SIGTERM only to this process.
+  process.on('SIGTERM', () => child.kill('SIGTERM'));
+  const [status] = await once(child, 'exit');
   process.exitCode = status ?? 1;
 } finally {
   rmSync(directory, { recursive: true, force: true });

@@ -8,7 +8,7 @@ cli=2.36.47
 requirements=$(dirname "$0")/../test/aws/requirements.txt
 
 if [ "$(id -u)" -ne 0 ]; then
-  echo 'setup: these tests need root for their network namespace. Run: sudo make test-aws' >&2
+  echo 'setup: these tests need root for their network namespace. Run: sudo make test-all ONLY=aws' >&2
   exit 1
 fi
 wanted="$packages $(sha256sum <"$requirements")"

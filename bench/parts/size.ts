@@ -6,7 +6,7 @@ import type { Context } from '../../src/core/context.ts';
 import { formatDuration } from '../../src/core/time/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { SHARED_DISK_SETTINGS } from '../../src/spec/settings/kubelet-values.ts';
-import { makeLab, startServer } from '../../test/contract/ssh-subject.ts';
+import { makeLab, startServer } from '../../test/machines/drivers/ssh-subject.ts';
 import { onMachines } from '../machines.ts';
 import { runQuorate, writeClusterFile } from '../quorate.ts';
 import { type Figures, say } from '../report.ts';

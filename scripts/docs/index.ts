@@ -1,6 +1,7 @@
 // The reference pages, rendered from the code that they describe. A unit test compares them with the files in
 // docs/reference.
 import { readRecord } from '../test/record.ts';
+import { allTests } from '../test/suites.ts';
 import { renderAlertsPage } from './alerts.ts';
 import { renderArtifactsPage } from './artifacts.ts';
 import { renderCliPage } from './cli.ts';
@@ -9,7 +10,7 @@ import { renderErrorsPage } from './errors.ts';
 import { renderEventsPage } from './events.ts';
 import { renderMachinesPage } from './machines.ts';
 import { renderSecurityPage } from './security.ts';
-import { renderTestedPages } from './tested-summary.ts';
+import { renderTestedPage, TESTED_PATH } from './tested.ts';
 
 /** Every generated page by its path from the top of the checkout. `eventsSource` is the text of src/core/events.ts. */
 export async function renderReference(eventsSource: string): Promise<Readonly<Record<string, string>>> {
@@ -22,6 +23,6 @@ export async function renderReference(eventsSource: string): Promise<Readonly<Re
     'docs/reference/alerts.md': renderAlertsPage(),
     'docs/reference/machines.md': renderMachinesPage(),
     'docs/reference/security.md': renderSecurityPage(),
-    ...renderTestedPages(readRecord('.')),
+    [TESTED_PATH]: renderTestedPage(allTests('.'), readRecord('.')),
   };
 }

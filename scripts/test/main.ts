@@ -1,9 +1,11 @@
 // Runs tests, and ends with one line over all of them. A failure does not stop later tests.
-// [ONLY='WORD...'] node scripts/run-ts.mjs scripts/test/main.ts SUITE... | --full | --all | --status | --proof | --list
+// node scripts/run-ts.mjs scripts/test/main.ts FIXTURE... | --full | --all | --status | --proof | --list
+// The variable ONLY chooses among the tests.
 import { writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { clusterFile } from '../../test/support/clusters.ts';
-import { renderTestedPages } from '../docs/tested-summary.ts';
+import { renderTestedPage, TESTED_PATH } from '../docs/tested.ts';
+import { FIXTURE_NAMES, FIXTURES } from './fixtures.ts';
 import { renderProof, unproven, whyUncommitted } from './proof.ts';
 import { RECORD_PATH, readRecord, writeRecord } from './record.ts';
 import { choose, namesIn, type Runner, runTests } from './recorded.ts';
@@ -13,7 +15,7 @@ import { readSources } from './sources.ts';
 import { pullArtifacts, run, stop, stoppedBy, vitest } from './stages.ts';
 import { renderStatus } from './status.ts';
 import { chooseSteps, keysOf } from './steps.ts';
-import { allTests, isNightly, PROOF, PULLS, SUITES, type Test, targetOf, testsOf } from './suites.ts';
+import { allTests, isNightly, PROOF, PULLS, type Test, targetOf } from './suites.ts';
 import { coalesceTimers } from './timer-slack.ts';
 import { UNRECORDED } from './unrecorded.ts';
 import { STEP_VARIABLES, UNUSUAL_VARIABLES } from './variables.ts';
@@ -27,10 +29,11 @@ const pulled = new Set<string>();
 let hasRecorded = false;
 
 const runner: Runner = {
-  run: ({ name, suite, path }, handsOver) => {
-    const args = ['--project', suite, path, ...(SUITES[suite]?.bails ? ['--bail=1'] : [])];
+  run: ({ name, fixture, path }, handsOver) => {
+    const args = ['--project', fixture, path, ...(FIXTURES[fixture].bails ? ['--bail=1'] : [])];
     return vitest(name, args, handsOver ? { QUORATE_TEST_HAND_OVER: '1' } : {});
   },
+  isStopped: () => stoppedBy() !== undefined,
   resultsOf: ({ name }) => readResults().filter(({ suite }) => suite === name),
   choosesSteps: CHOOSING.length > 0,
   keepsClusters: process.env.QUORATE_TEST_KEEP !== undefined,
@@ -42,14 +45,14 @@ const runner: Runner = {
     if (UNUSUAL.length > 0) return;
     const existing = Object.entries(tests).filter(([name]) => TESTS.some((test) => keysOf(test.name).includes(name)));
     writeRecord('.', { tests: Object.fromEntries(existing) });
-    for (const [path, text] of Object.entries(renderTestedPages(readRecord('.')))) writeFileSync(path, text);
+    writeFileSync(TESTED_PATH, renderTestedPage(TESTS, readRecord('.')));
     hasRecorded = true;
   },
 };
 
 async function pullFor(tests: readonly Test[]): Promise<void> {
-  for (const { name, suite } of tests) {
-    const { pulls = [], cluster = 'e2e' } = SUITES[suite] ?? {};
+  for (const { name, fixture } of tests) {
+    const { pulls = [], cluster = 'e2e' } = FIXTURES[fixture];
     for (const args of [...pulls, ...(PULLS[name] ?? [])]) {
       const key = `${cluster} ${args}`;
       if (!pulled.has(key) && (await pullArtifacts(cluster, args))) pulled.add(key);
@@ -97,17 +100,18 @@ async function runFull(words: readonly string[]): Promise<boolean> {
   return printProof() || !isWhole;
 }
 
-async function runSuites(suites: readonly string[]): Promise<void> {
-  const known = [...Object.keys(UNRECORDED), ...Object.keys(SUITES)];
-  const unknown = suites.length === 0 ? 'none' : suites.find((suite) => !known.includes(suite));
-  if (unknown !== undefined) throw new Error(`unknown suite: ${unknown}. There are: ${known.join(', ')}`);
-  for (const suite of suites) await (UNRECORDED[suite]?.() ?? runRecorded(chooseOf(suite)));
+async function runFixtures(names: readonly string[]): Promise<void> {
+  const known = [...new Set([...Object.keys(UNRECORDED), ...FIXTURE_NAMES])];
+  const unknown = names.length === 0 ? 'none' : names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`unknown fixture: ${unknown}. There are: ${known.join(', ')}`);
+  for (const name of names) await (UNRECORDED[name]?.() ?? runRecorded(chooseOf(name)));
 }
 
 /** `life` stands for life/life, or for the tests that have the chosen steps. */
-function chooseOf(suite: string): readonly Test[] {
-  if (suite !== 'life' || ONLY.length > 0) return choose('.', testsOf('.', suite), ONLY);
-  return choose('.', TESTS, [...(chooseSteps(process.env)?.keys() ?? ['life/life'])]);
+function chooseOf(wanted: string): readonly Test[] {
+  if (wanted === 'life') return choose('.', TESTS, [...(chooseSteps(process.env)?.keys() ?? ['life/life'])]);
+  const tests = TESTS.filter(({ fixture }) => fixture === wanted);
+  return choose('.', tests, ONLY);
 }
 
 async function runAll(words: readonly string[]): Promise<void> {
@@ -126,7 +130,7 @@ async function runAll(words: readonly string[]): Promise<void> {
 }
 
 function printCommitCommand(): void {
-  const paths = [RECORD_PATH, ...Object.keys(renderTestedPages(readRecord('.')))].join(' ');
+  const paths = `${RECORD_PATH} ${TESTED_PATH}`;
   console.log(`\nTo commit the results:\n  git commit -m 'Record the tests of ${readSources('.').commit}' ${paths}`);
 }
 
@@ -148,7 +152,7 @@ async function main([mode = '', ...words]: readonly string[]): Promise<number> {
   let isComplete = true;
   if (mode === '--full') isComplete = await runFull(ONLY);
   else if (mode === '--all') await runAll(ONLY);
-  else await runSuites([mode, ...words].filter(Boolean));
+  else await runFixtures([mode, ...words].filter(Boolean));
 
   const failures = readResults().filter(({ state }) => state === 'failed');
   if (failures.length > 0) console.log('\nfailed:');
@@ -156,7 +160,7 @@ async function main([mode = '', ...words]: readonly string[]): Promise<number> {
   if (hasRecorded) printCommitCommand();
   const load = loadavg().map((value) => value.toFixed(1));
   console.log(`\n${formatTime(Date.now() - start)} on ${cpus().length} cores, load ${load.join(' ')}`);
-  if (stoppedBy()) console.log(`stopped by ${stoppedBy()}; the tests that had not run are not counted`);
+  if (stoppedBy()) console.log(`stopped by ${stoppedBy()}; later tests did not run`);
   console.log(new Recorder().summary());
   return stoppedBy() || failures.length > 0 || !isComplete ? 1 : 0;
 }

@@ -43,8 +43,9 @@ export function renderProof(tests: readonly Test[], record: TestRecord, sources:
   ].join('\n');
 }
 
-function notesOn({ tree, skipped, attempt }: Entry, sources: Sources): string {
+function notesOn({ tree, skipped, attempt, interrupted }: Entry, sources: Sources): string {
   const notes = [
+    interrupted && 'interrupted',
     tree === undefined && 'does not count',
     tree !== undefined && tree !== sources.tree && 'other sources',
     skipped !== undefined && `skipped cases: ${skipped}`,

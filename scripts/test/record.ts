@@ -19,6 +19,8 @@ export interface Entry {
   readonly tree?: string;
   /** Present if it follows a failure with the same `tree`. */
   readonly attempt?: number;
+  /** The test has no verdict of its own: a signal or a crash ended the run. The outcome is then `failed`. */
+  readonly interrupted?: true;
   /** How many cases did not run, if any. */
   readonly skipped?: number;
 }

@@ -1,12 +1,13 @@
 // Chooses recorded tests, runs them one file at a time, and records each result at once.
 
 import type { ClusterName } from '../../test/support/clusters.ts';
+import { FIXTURES } from './fixtures.ts';
 import { type Entry, readRecord, type TestRecord } from './record.ts';
 import type { TestResult } from './results.ts';
-import { readSources } from './sources.ts';
+import { readSources, type Sources } from './sources.ts';
 import { type State, stateOf } from './status.ts';
 import { stepKey, stepsOf } from './steps.ts';
-import { SUITES, sharedClusterOf, type Test } from './suites.ts';
+import { isWithin, sharedClusterOf, type Test } from './suites.ts';
 
 /** Words of ONLY that choose by state. */
 const STATES: Readonly<Record<string, readonly State[]>> = {
@@ -21,8 +22,7 @@ export const namesIn = (words: readonly string[]): readonly string[] =>
 /** `words` name suites and tests. A state narrows them down. */
 export function choose(root: string, tests: readonly Test[], words: readonly string[]): readonly Test[] {
   const names = namesIn(words);
-  const isNamed = (test: Test, word: string) => [test.suite, test.name].includes(word);
-  const unknown = names.find((word) => !tests.some((test) => isNamed(test, word)));
+  const unknown = names.find((word) => !tests.some((test) => isWithin(test.name, word)));
   if (unknown !== undefined) {
     const known = Object.keys(STATES).join(', ');
     throw new Error(
@@ -32,15 +32,18 @@ export function choose(root: string, tests: readonly Test[], words: readonly str
   const states = words.flatMap((word) => STATES[word] ?? []);
   const [record, sources] = [readRecord(root), readSources(root)];
   return tests
-    .filter((test) => names.length === 0 || names.some((word) => isNamed(test, word)))
+    .filter((test) => names.length === 0 || names.some((word) => isWithin(test.name, word)))
     .filter((test) => states.length === 0 || states.includes(stateOf(test, record, sources)));
 }
+
+type CaseResult = Pick<TestResult, 'name' | 'state' | 'durationMs'>;
 
 export interface Runner {
   /** Undefined if the run was stopped. With `handsOver`, the shared cluster stays for the next test. */
   run(test: Test, handsOver: boolean): Promise<Entry['outcome'] | undefined>;
+  isStopped(): boolean;
   /** The cases of the test's run. */
-  resultsOf(test: Test): readonly Pick<TestResult, 'name' | 'state' | 'durationMs'>[];
+  resultsOf(test: Test): readonly CaseResult[];
   /** Only steps get a result then, and their test keeps its own. */
   readonly choosesSteps?: boolean;
   /** A test may then find a cluster that other sources have built. */
@@ -58,55 +61,57 @@ export async function runTests(root: string, tests: readonly Test[], runner: Run
       const handsOver = shared !== undefined && shared === sharedClusterOf(tests[started]);
       // A failed test or a killed run may have left it in any state.
       if (shared !== undefined && shared !== handedOver) await runner.removeCluster(shared);
-      const { entry, steps } = await runTest(root, test, runner, handsOver);
-      const added = { ...steps, ...(entry && !runner.choosesSteps && { [test.name]: entry }) };
-      if (Object.keys(added).length > 0) runner.save({ tests: { ...readRecord(root).tests, ...added } });
-      if (entry === undefined) return;
-      handedOver = handsOver && entry.outcome === 'passed' ? shared : undefined;
+      if (runner.isStopped()) return;
+      const outcome = await runTest(root, test, runner, handsOver);
+      if (outcome === undefined) return;
+      handedOver = handsOver && outcome === 'passed' ? shared : undefined;
     }
   };
-  const width = Math.min(...tests.map(({ suite }) => SUITES[suite]?.width ?? 1), tests.length);
+  const width = Math.min(...tests.map(({ fixture }) => FIXTURES[fixture].width ?? 1), tests.length);
   await Promise.all(Array.from({ length: width }, work));
 }
 
-interface Entries {
-  /** Absent if the run was stopped. */
-  readonly entry?: Entry;
-  readonly steps: TestRecord['tests'];
-}
-
-async function runTest(root: string, test: Test, runner: Runner, handsOver: boolean): Promise<Entries> {
+/** Records the test and its steps. Resolves to undefined if the run was stopped. */
+async function runTest(
+  root: string,
+  test: Test,
+  runner: Runner,
+  handsOver: boolean,
+): Promise<Entry['outcome'] | undefined> {
   const previous = readRecord(root).tests[test.name];
   const before = readSources(root);
   const [digest, startMs] = [before.digestFor(test), Date.now()];
+  const save = (outcome: Entry['outcome'] | undefined, after: Sources, results: readonly CaseResult[]): void => {
+    const sources = after.digestFor(test) === digest ? digest : 'edited';
+    const entryOf = (state: Entry['outcome'], durationMs: number): Entry => ({
+      outcome: state,
+      commit: before.commit,
+      seconds: Math.round(durationMs / 1000),
+      sources,
+      date: new Date().toISOString().replace(/\.\d+/, ''),
+    });
+    // A step that did not run keeps its earlier result.
+    const ran = results.filter(({ state }) => state !== 'skipped');
+    const steps = stepsOf(test.name).flatMap((step) => {
+      const result = ran.find(({ name }) => name.startsWith(`${test.path}: ${step}: `));
+      return result === undefined ? [] : [[stepKey(test.name, step), entryOf(result.state, result.durationMs)]];
+    });
+    const tree = after.tree === before.tree && !runner.keepsClusters ? before.tree : undefined;
+    const isRetry = tree !== undefined && previous?.tree === tree && previous.outcome === 'failed';
+    const entry: Entry = {
+      ...entryOf(outcome ?? 'failed', Date.now() - startMs),
+      ...(tree !== undefined && { tree }),
+      ...(isRetry && { attempt: (previous?.attempt ?? 1) + 1 }),
+      ...(outcome === undefined && { interrupted: true }),
+      ...(ran.length < results.length && { skipped: results.length - ran.length }),
+    };
+    const added = runner.choosesSteps ? steps : [...steps, [test.name, entry]];
+    if (added.length > 0) runner.save({ tests: { ...readRecord(root).tests, ...Object.fromEntries(added) } });
+  };
+  // The test stands as interrupted until it ends, because kill -9 or a power cut leaves no time to record that.
+  save(undefined, before, []);
   const outcome = await runner.run(test, handsOver);
   // The launcher rebuilds after an edit, so such a test ran against two versions.
-  const after = readSources(root);
-  const entryOf = (state: Entry['outcome'], durationMs: number): Entry => ({
-    outcome: state,
-    commit: before.commit,
-    seconds: Math.round(durationMs / 1000),
-    sources: after.digestFor(test) === digest ? digest : 'edited',
-    date: new Date().toISOString().replace(/\.\d+/, ''),
-  });
-  const results = runner.resultsOf(test);
-  // A step that did not run keeps its earlier result. After the last pass, a signal may have cut a step short.
-  const end = outcome === undefined ? results.findLastIndex(({ state }) => state === 'passed') + 1 : results.length;
-  const ran = results.slice(0, end).filter(({ state }) => state === 'passed' || state === 'failed');
-  const ofSteps = stepsOf(test.name).flatMap((step) => {
-    const result = ran.find(({ name }) => name.startsWith(`${test.path}: ${step}: `));
-    return result === undefined ? [] : [[stepKey(test.name, step), entryOf(result.state, result.durationMs)]];
-  });
-  const steps = Object.fromEntries(ofSteps);
-  if (outcome === undefined) return { steps };
-  const tree = after.tree === before.tree && !runner.keepsClusters ? before.tree : undefined;
-  const isRetry = tree !== undefined && previous?.tree === tree && previous.outcome === 'failed';
-  const skipped = results.filter(({ state }) => state === 'skipped').length;
-  const entry = {
-    ...entryOf(outcome, Date.now() - startMs),
-    ...(tree !== undefined && { tree }),
-    ...(isRetry && { attempt: (previous?.attempt ?? 1) + 1 }),
-    ...(skipped > 0 && { skipped }),
-  };
-  return { entry, steps };
+  save(outcome, readSources(root), runner.resultsOf(test));
+  return outcome;
 }

@@ -73,5 +73,5 @@ function readTree(root: string): Pick<Sources, 'tree' | 'uncommitted'> {
 
 function remembered<T>(compute: (key: string) => T): (key: string) => T {
   const values = new Map<string, T>();
-  return (key) => values.get(key) ?? (values.set(key, compute(key)).get(key) as T);
+  return (key) => values.getOrInsertComputed(key, compute);
 }

@@ -61,9 +61,13 @@ export async function vitest(
   console.log(`\n== ${title}`);
   const argv = ['vitest', 'run', '--reporter=scripts/test/reporter.ts', ...args];
   const code = await run(argv, { ...env, QUORATE_TEST_STAGE: title });
-  if (signalled) return undefined;
-  const states = readResults().flatMap(({ suite, state }) => (suite === title ? [state] : []));
   const durationMs = Date.now() - start;
+  if (signalled) {
+    const reason = `    interrupted by ${signalled}`;
+    new Recorder().add({ suite: title, name: 'the run as a whole', state: 'failed', durationMs, reason });
+    return undefined;
+  }
+  const states = readResults().flatMap(({ suite, state }) => (suite === title ? [state] : []));
   if (states.length === 0 || (code !== 0 && !states.includes('failed'))) {
     const reason = `    vitest exited with ${code} after ${states.length} tests; the output above says why`;
     new Recorder().add({ suite: title, name: 'the run as a whole', state: 'failed', durationMs, reason });

@@ -1,4 +1,5 @@
 // What the record says about today's code: `make test-status`.
+import { basename, dirname } from 'node:path';
 import type { Entry, TestRecord } from './record.ts';
 import { formatTime } from './results.ts';
 import type { Sources } from './sources.ts';
@@ -20,9 +21,15 @@ export function renderStatus(tests: readonly Test[], record: TestRecord, sources
     const withState = (...wanted: readonly State[]) =>
       some.filter((test) => wanted.some((s) => s === states.get(test)));
     const rows = withState('failed', 'outdated', 'skipped').map((test) => {
-      const { commit = '', seconds = 0 } = record.tests[test.name] ?? {};
+      const { commit = '', seconds = 0, interrupted } = record.tests[test.name] ?? {};
       const changed = sources.changedSince(commit, test).join(' ');
-      return [test.name, states.get(test) ?? '', commit, formatTime(seconds * 1000), changed];
+      return [
+        test.name,
+        interrupted ? 'interrupted' : (states.get(test) ?? ''),
+        commit,
+        formatTime(seconds * 1000),
+        changed,
+      ];
     });
     const passed = withState('passed').length;
     return [
@@ -36,8 +43,8 @@ export function renderStatus(tests: readonly Test[], record: TestRecord, sources
 }
 
 function bySuite(tests: readonly Test[]): readonly (readonly string[])[] {
-  const files = (suite: string) => tests.filter((test) => test.suite === suite).map(({ name }) => name.split('/')[1]);
-  return [...new Set(tests.map(({ suite }) => suite))].sort().map((suite) => [`${suite}/`, files(suite).join(' ')]);
+  const names = tests.map(({ name }) => name).sort();
+  return [...Map.groupBy(names, dirname)].map(([suite, some]) => [`${suite}/`, some.map((n) => basename(n)).join(' ')]);
 }
 
 export function indented(rows: readonly (readonly string[])[]): readonly string[] {

@@ -24,9 +24,17 @@ export const STEPS = {
     ...['takeover', 'add-workers', 'minor-rollback', 'first-stage', 'between-stages', 'worker-back', 'last-stage'],
     ...['remove-worker', 'reboot-repair', 'bgp', 'endpoint', 'monitoring', 'certificates', 'quorum', 'machines'],
   ],
-  'operations/changes': ['drain', 'setting', 'worker', 'replace-holder', 'reboot-leader', 'repair', 'forbidden-edit'],
-  'operations/outages': ['zone', 'two-zones', 'restore-secret', 'fence-disk', 'shutdown-late', 'move-site'],
-  'operations/faults': [
+  'life/operations/changes': [
+    'drain',
+    'setting',
+    'worker',
+    'replace-holder',
+    'reboot-leader',
+    'repair',
+    'forbidden-edit',
+  ],
+  'life/operations/outages': ['zone', 'two-zones', 'restore-secret', 'fence-disk', 'shutdown-late', 'move-site'],
+  'life/operations/faults': [
     ...['peers', 'node-repair', 'api-repair'],
     ...['cp1-disk-slow', 'cp1-disk-hangs', 'cp1-disk-fails', 'cp1-lossy', 'cp1-flapping'],
     ...['w1-disk-hangs', 'w1-disk-fails', 'w1-lossy', 'w1-no-vxlan'],

@@ -1,4 +1,4 @@
-// The suites that need no cluster. Every `make test` runs them, so their results are not recorded.
+// The checks and tests that need no cluster. Every `make test` runs them, so their results are not recorded.
 import { spawnSync } from 'node:child_process';
 import { isInstalled } from '../../test/helpers/machines/programs.ts';
 import { Recorder } from './results.ts';

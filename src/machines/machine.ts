@@ -1,4 +1,4 @@
-// What a driver does. Code above this folder does not know how a machine is reached. test/contract tests all drivers.
+// What a driver does. Code above this folder does not know how a machine is reached. Tests: test/machines/drivers.
 import type { Duplex } from 'node:stream';
 import type { Context } from '../core/context.ts';
 import type { FileContent } from '../core/files/file.ts';

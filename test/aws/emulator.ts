@@ -41,7 +41,7 @@ export interface Emulator {
 }
 
 export async function startEmulator(): Promise<Emulator> {
-  if (!existsSync(join(TOOLS, 'ready'))) throw new Error(`${TOOLS} has no OpenTofu; run: make test-aws`);
+  if (!existsSync(join(TOOLS, 'ready'))) throw new Error(`${TOOLS} has no OpenTofu; run: make test-all ONLY=aws`);
   const directory = await mkdtemp(join(tmpdir(), 'quorate-aws-'));
   await writeMirror(directory);
   await writeImages(directory);

@@ -15,7 +15,7 @@ const FIRST = `${addressOf(10)}:6443`;
 const OTHER_IP = `${addressOf(9)}:6443`;
 const OTHER_PORT = `${addressOf(10)}:7443`;
 
-/** Without node-local load balancers, so that kubelets and kube-proxy have to move. clusters/ssh moves with them. */
+/** Without node-local load balancers, so that kubelets and kube-proxy have to move. machines/ssh moves with them. */
 function fileWith(endpoint: string, previous: readonly string[] = []): Promise<string> {
   return variant((document) => {
     document.setIn(['spec', 'loadBalancer', 'nodeLocal'], false);

@@ -1,4 +1,4 @@
-// The drill of upstream.yml. Its other steps run in test/clusters/online.test.ts, which has one control plane.
+// The drill of upstream.yml. Its other steps run in test/artifacts/online.test.ts, which has one control plane.
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

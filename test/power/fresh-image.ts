@@ -9,12 +9,12 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
-import { countDamaged } from '../contract/power-cut/image.ts';
 import { digestOf, fakeRegistry, remoteImage } from '../helpers/artifacts/registry.ts';
 import { addressOf } from '../support/cli.ts';
 import { rack } from '../support/hosts/site.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { until } from '../support/wait.ts';
+import { countDamaged } from './unsynced-data/image.ts';
 
 /** The container has to keep running, because unmounting its overlay would sync the disk. */
 async function compileSleeper(): Promise<Buffer> {

@@ -12,10 +12,10 @@ export { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from './versions.ts';
 export const ROOT = resolve(import.meta.dirname, '../..');
 /** QUORATE_TEST_LAUNCHER names the launcher of another checkout, to show that a test fails there. */
 export const CHECKOUT_LAUNCHER = resolve(ROOT, process.env.QUORATE_TEST_LAUNCHER ?? 'quorate');
-/** The directory of the suite's site (hosts/site.ts), whose operator then runs the commands. */
+/** The directory of the fixture's site (hosts/site.ts), whose operator then runs the commands. */
 export const SITE: string | undefined = process.env.QUORATE_TEST_SITE;
 export const LAUNCHER = SITE === undefined ? CHECKOUT_LAUNCHER : `${SITE}/home/launcher`;
-/** The cluster that the tests of a project share. `env` in vitest.config.ts can name another one. */
+/** The cluster that the tests of a project share. scripts/test/fixtures.ts can name another one. */
 export const CLUSTER = (process.env.QUORATE_TEST_CLUSTER ?? 'e2e') as ClusterName;
 /** It exists once the site's cluster runs its applications. */
 export const BUILT_MARK = `${SITE}/home/built`;

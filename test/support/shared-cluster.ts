@@ -1,4 +1,4 @@
-// The cluster that the files of a suite share: built before the first one, removed after the last one.
+// The cluster that the files of a fixture share: built before the first one, removed after the last one.
 import { CLUSTER, CLUSTER_FILE } from './cli.ts';
 import { buildShared } from './suite-cluster.ts';
 

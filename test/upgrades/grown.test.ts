@@ -2,10 +2,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { Cluster } from '../histories/cluster.ts';
-import { expectMembersAgree, expectOneHistory, readOrigin } from '../histories/invariants.ts';
-import { MISHAPS } from '../histories/mishaps.ts';
-import { firstAdvice, followAdvice, say } from '../histories/operator.ts';
+import { Cluster } from '../change/histories/cluster.ts';
+import { expectMembersAgree, expectOneHistory, readOrigin } from '../change/histories/invariants.ts';
+import { MISHAPS } from '../change/histories/mishaps.ts';
+import { firstAdvice, followAdvice, say } from '../change/histories/operator.ts';
 import { mustRun } from '../support/cli.ts';
 import { AT_ALL_SERVERS, startWriter } from '../support/clients/creating-client.ts';
 import { checkOutRelease } from '../support/release.ts';

@@ -1,4 +1,4 @@
-// What quorate asks of coreutils. test/contract/coreutils.test.ts runs each row with GNU coreutils and with uutils.
+// What quorate asks of coreutils. test/machines/coreutils.test.ts runs each row with GNU coreutils and with uutils.
 // test/unit/repo/coreutils.test.ts refuses options beyond POSIX that no row has.
 
 /** Each script runs as root in a new directory, with a file f, a directory d and a link l to d. */

@@ -1,5 +1,5 @@
 // One fault proves a drill and the alerts that docs/reference/alerts.md names for it.
-// An alert that has been pending for a minute counts. test/monitoring/rules.test.ts checks the real `for` times.
+// An alert that has been pending for a minute counts. test/addons/monitoring/rules.test.ts checks the real `for` times.
 import { statfs } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { drillArguments, FIRED_BY, type FiringDrill } from '../../../scripts/docs/fired-by.ts';
@@ -83,7 +83,7 @@ async function untilQuiet(file: string, alerts: readonly string[]): Promise<void
   await until('none of its alerts is active', isQuiet, { ...POLL, deadlineMs: LOOKBACK_MS + DEADLINE_MS });
 }
 
-/** Those of test/monitoring/alerts. test/alerts has the others. */
+/** Those of addons/monitoring/alerts. addons/monitoring/fired has the others. */
 export const COMMON_DRILLS: readonly string[] = ['haproxy-down', 'worker-power-off'];
 
 /** `fileOf` returns the cluster's file, with monitoring. */

@@ -15,7 +15,7 @@ import ownBootUnit from './own-boot-unit.sh';
 import { nodeImageOf, Rack } from './rack.ts';
 import siteHost from './site-host.sh';
 
-if (SITE === undefined) throw new Error(`the suite of cluster ${CLUSTER} has no site in scripts/test/suites.ts`);
+if (SITE === undefined) throw new Error('this test needs a fixture with a site in scripts/test/fixtures.ts');
 const DIRECTORY: string = SITE;
 const KEY = join(DIRECTORY, 'key');
 const SUDO = join(DIRECTORY, 'sudo.deb');

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { afterAll, beforeAll } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
 import type { ExecOptions } from '../../../src/core/processes/command.ts';
-import { installSudo, makeLab, startServer } from '../../contract/ssh-subject.ts';
+import { installSudo, makeLab, startServer } from '../../machines/drivers/ssh-subject.ts';
 import { type ClusterName, clusterFile, clusterYaml, type Differences } from '../clusters.ts';
 import ownBootUnit from './own-boot-unit.sh';
 import { nodeImageOf, Rack, type RackOptions } from './rack.ts';

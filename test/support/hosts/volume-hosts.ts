@@ -1,4 +1,4 @@
-// The hosts of clusters/volume-moves, whose pod db-0 has a local volume. Importing this file sets them up.
+// The hosts of change/volumes/moves, whose pod db-0 has a local volume. Importing this file sets them up.
 import { existsSync, statSync } from 'node:fs';
 import { expect } from 'vitest';
 import { LOCAL_VOLUMES_DIR } from '../../../src/node/paths.ts';

@@ -1,4 +1,4 @@
-// Manifests against a simulated API. Charts need Helm: test/contract/helm.test.ts.
+// Manifests against a simulated API. Charts need Helm: test/addons/helm.test.ts.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// When a network stops `up`, and when it only causes a warning. test/contract/preflight.test.ts has real interfaces.
+// When a network stops `up`, and when it only causes a warning. test/machines/preflight.test.ts has real interfaces.
 import { expect, it } from 'vitest';
 import { parseInspection } from '../../../src/cluster/machines/inspect-host.ts';
 import { machineProblems } from '../../../src/doctor/machines/index.ts';

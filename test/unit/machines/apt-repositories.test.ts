@@ -1,4 +1,4 @@
-// Shapes of apt's messages that a local repository does not produce. test/contract/apt.test.ts runs real apt.
+// Shapes of apt's messages that a local repository does not produce. test/machines/apt.test.ts runs real apt.
 import { expect, it } from 'vitest';
 import { renewalHint, repositoryFaults } from '../../../src/machines/apt/repositories.ts';
 

@@ -1,4 +1,4 @@
-// Commands use POSIX, or behaviour that test/contract/coreutils.test.ts shows for both GNU coreutils and uutils.
+// Commands use POSIX, or behaviour that test/machines/coreutils.test.ts shows for both GNU coreutils and uutils.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

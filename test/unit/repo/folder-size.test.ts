@@ -10,9 +10,6 @@ const MAX_ENTRIES = 25;
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/cli/commands': 'an entry for each command',
   'src/node/scripts/lib': 'scripts include these as lib/NAME.sh',
-  test: 'a folder for each suite',
-  'test/clusters': 'the paths of its tests are keys of test/results.json',
-  'test/contract': 'the paths of its tests are keys of test/results.json',
   'test/unit': 'a folder for each one of src/',
 };
 

@@ -21,7 +21,7 @@ import { fakeSource } from './fake-source.ts';
 import { recordingContext, useSandbox } from './sandbox.ts';
 
 export const VERSION = 'v1.36.3';
-/** Manifests are pinned, so the replica cannot invent them: test/contract/manifests.test.ts has the real ones. */
+/** Manifests are pinned, so the replica cannot invent them: addons/upstream-manifests has the real ones. */
 export const SPEC = { ...demoSpec(), kubernetesVersion: VERSION, services: undefined, storage: undefined };
 export const REQUIRED = requiredArtifacts(SPEC);
 export const KUBECTL = `https://dl.k8s.io/release/${VERSION}/bin/linux/${goArch()}/kubectl`;

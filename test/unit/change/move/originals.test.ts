@@ -1,4 +1,4 @@
-// What counts as a running original. test/contract/move.test.ts and test/clusters/move.test.ts have real ones.
+// What counts as a running original. test/change/move-etcd.test.ts and test/change/move.test.ts have real ones.
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { refuseRunningOriginals } from '../../../../src/change/move/originals.ts';
 import type { Observation } from '../../../../src/cluster/observed.ts';

@@ -58,7 +58,7 @@ it.each([
   };
   const fleet = {
     ...tools.fleet,
-    // With room, the copy would go to this host's /var/lib. contract/transfers has that case.
+    // With room, the copy would go to this host's /var/lib. artifacts/transfers has that case.
     spec: { ...spec, kubelet: { evictionHard: { 'nodefs.available': '1Pi' } } },
     machine: () => machineFromExec(exec, { name: 'w1', address: machine.address, isDistant }),
   };

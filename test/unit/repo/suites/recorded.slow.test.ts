@@ -9,15 +9,11 @@ import { type Entry, RECORD_PATH, readRecord, writeRecord } from '../../../../sc
 import { choose, type Runner, runTests } from '../../../../scripts/test/recorded.ts';
 import { readSources } from '../../../../scripts/test/sources.ts';
 import { renderStatus, stateOf } from '../../../../scripts/test/status.ts';
-import { allTests, type Test } from '../../../../scripts/test/suites.ts';
+import { type Test, testNamed } from '../../../../scripts/test/suites.ts';
 import { hasProgram } from '../../../helpers/machines/programs.ts';
-import { ROOT } from '../sources.ts';
-
-const ALL = allTests(ROOT);
-const testNamed = (wanted: string) => ALL.find(({ name }) => name === wanted) ?? expect.fail(wanted);
 
 describe.skipIf(!hasProgram('git'))('a run', () => {
-  const TESTS = ['change/etcd', 'change/endpoint', 'reports/split-brain', 'adopt/restore'].map(testNamed);
+  const TESTS = ['change/etcd', 'change/endpoint', 'diagnosis/reports/split-brain', 'adopt/restore'].map(testNamed);
   const [RESTORE, RECOVERY] = ['src/backup/restore-kubeadm/a.ts', 'src/change/recovery/a.ts'];
   let root: string;
   const git = (...argv: string[]) =>
@@ -56,6 +52,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
       },
       removeCluster: async () => void log.push('down'),
       save: writeRecord.bind(undefined, root),
+      isStopped: () => false,
       resultsOf: () => [],
       keepsClusters: false,
       ...more,
@@ -76,7 +73,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
   it('goes on after a failure, on a new cluster', async () => {
     expect(await run({ 'change/endpoint': () => 'failed' })).toEqual([
       ...['down', 'change/etcd, handing over', 'change/endpoint, handing over'],
-      ...['down', 'reports/split-brain', 'adopt/restore'],
+      ...['down', 'diagnosis/reports/split-brain', 'adopt/restore'],
     ]);
     expect(states()).toEqual(['passed', 'failed', 'passed', 'passed']);
     expect(chosen('failed')).toEqual(['change/endpoint']);
@@ -86,7 +83,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
   });
 
   it('resumes at the file where it stopped, after a commit of the manual, a rerun of another file, and in another clone', async () => {
-    await run({ 'reports/split-brain': () => undefined });
+    await run({ 'diagnosis/reports/split-brain': () => undefined });
     await run({}, [testNamed('change/etcd')]);
     commit('docs/page.md');
     commit('scripts/docs/page.ts');
@@ -95,7 +92,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     git('clone', '--quiet', '.', `${first}-clone`);
     root = `${first}-clone`;
     rmSync(first, { recursive: true });
-    expect(await run()).toEqual(['down', 'reports/split-brain', 'adopt/restore']);
+    expect(await run()).toEqual(['down', 'diagnosis/reports/split-brain', 'adopt/restore']);
     expect(proof()).toContain('Proven: all 4');
   });
 
@@ -128,7 +125,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
   });
 
   it('keeps a result for each step that ran, also when steps are chosen or the run is stopped', async () => {
-    const life = { name: 'life/life', suite: 'life', path: 'test/life/life.test.ts' };
+    const life = testNamed('life/life');
     const ran = (states: Record<string, Entry['outcome']>) => ({
       resultsOf: () =>
         Object.entries(states).map(([step, state]) => ({
@@ -145,14 +142,25 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     );
     expect(outcomes()).toEqual(['life/life failed', 'life/life:reboot passed', 'life/life:replace failed']);
     await run({}, [life], { ...ran({ reboot: 'skipped', replace: 'passed' }), choosesSteps: true });
+    expect(outcomes()).toEqual(['life/life failed', 'life/life:reboot passed', 'life/life:replace passed']);
     await run({ 'life/life': () => undefined }, [life], ran({ restore: 'passed', reboot: 'failed' }));
     expect(outcomes()).toEqual([
-      'life/life failed',
-      ...['reboot', 'replace', 'restore'].map((step) => `life/life:${step} passed`),
+      ...['life/life failed', 'life/life:reboot failed'],
+      ...['life/life:replace passed', 'life/life:restore passed'],
     ]);
-    // The signal came later than this failure.
-    await run({ 'life/life': () => undefined }, [life], ran({ replace: 'failed', restore: 'passed' }));
-    expect(outcomes()).toContain('life/life:replace failed');
+  });
+
+  it('keeps the result of a test that a signal has kept from starting', async () => {
+    await run();
+    expect(await run({}, TESTS, { isStopped: () => true })).toEqual(['down']);
+    expect(left()).toEqual([]);
+  });
+
+  it('counts an interrupted test as an attempt', async () => {
+    await run({ 'adopt/restore': () => undefined });
+    expect(proof()).toMatch(/adopt\/restore +failed .* interrupted\n/);
+    await run();
+    expect(proof()).toMatch(/adopt\/restore +passed .* attempt 2\n/);
   });
 
   it('reads entries without a date or a tree, and compares their time with the goal', () => {
@@ -186,7 +194,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     expect(chosen('outdated')).toEqual([]);
     write(RECOVERY, 'one');
     write('test/change/etcd.test.ts', 'two');
-    expect(chosen('outdated')).toEqual(['change/etcd', 'reports/split-brain', 'adopt/restore']);
+    expect(chosen('outdated')).toEqual(['change/etcd', 'diagnosis/reports/split-brain', 'adopt/restore']);
   });
 
   it('does not count a test during which its sources changed', async () => {
@@ -202,6 +210,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
 
   it('chooses by suite and test, and refuses other words', () => {
     expect(chosen('adopt', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/endpoint', 'adopt/restore']);
+    expect(chosen('diagnosis/reports')).toEqual(['diagnosis/reports/split-brain']);
     expect(() => chosen('chnage')).toThrow(/chnage .* outdated/);
     expect(chosen('all')).toHaveLength(TESTS.length);
   });

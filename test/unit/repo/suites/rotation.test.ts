@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Entry } from '../../../../scripts/test/record.ts';
 import { parseBudget, type Rotation, renderWaiting, rotate } from '../../../../scripts/test/rotation.ts';
+import { testNamed } from '../../../../scripts/test/suites.ts';
 
 const day = (number: number): string => `2026-01-0${number}T00:00:00Z`;
 const undated = (commit: string): Entry => ({ outcome: 'passed', commit, seconds: 60, sources: '' });
@@ -10,7 +11,7 @@ const passed = (on: number, minutes = 1): Entry => ({ ...undated('c'), seconds: 
 async function turns(entries: Record<string, Entry | undefined>, minutes: string, actualMinutes?: number) {
   const recorded = Object.entries(entries).flatMap(([name, entry]) => (entry ? [[name, entry] as const] : []));
   const rotation: Rotation = {
-    tests: Object.keys(entries).map((name) => ({ name, suite: name.replace(/\/.*/, ''), path: '' })),
+    tests: Object.keys(entries).map(testNamed),
     record: { tests: Object.fromEntries(recorded) },
     dateOf: (commit) => (commit === 'known' ? day(2) : undefined),
     budgetSeconds: parseBudget(minutes),
@@ -50,8 +51,13 @@ it('gives a test of unknown length a turn in a short run', async () => {
 });
 
 it("runs a shared cluster's tests together, without taking an older test's turn", async () => {
-  const entries = { 'look/a': passed(3), 'look/b': passed(4), 'adopt/c': passed(2), 'usage/d': passed(1) };
-  expect((await turns(entries, '3')).groups).toEqual(['look/a usage/d', 'adopt/c']);
+  const entries = {
+    'drills/heal': passed(3),
+    'drills/suite': passed(4),
+    'adopt/old': passed(2),
+    'change/etcd': passed(1),
+  };
+  expect((await turns(entries, '3')).groups).toEqual(['drills/heal change/etcd', 'adopt/old']);
 });
 
 it.each(['0', '-5', '1h', '1.5'])('refuses MINUTES=%s', (minutes) => {

@@ -1,13 +1,13 @@
 // What the manual says about a test agrees with the test's code, and no case is outside the record.
 
 import { describe, expect, it } from 'vitest';
-import { FEATURES, testsIn } from '../../../../scripts/docs/tested.ts';
-import { networksOf } from '../../../../scripts/docs/tested-networks.ts';
+import { FEATURES, networksOf, testsIn } from '../../../../scripts/docs/tested.ts';
+import { FIXTURES } from '../../../../scripts/test/fixtures.ts';
 import { stepsOf, testOf } from '../../../../scripts/test/steps.ts';
-import { allTests, SUITES, type Test } from '../../../../scripts/test/suites.ts';
+import { allTests, isWithin, type Test, testNamed } from '../../../../scripts/test/suites.ts';
 import { STEP_VARIABLES, UNUSUAL_VARIABLES } from '../../../../scripts/test/variables.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
-import { planWalk, SPLIT_BRAIN_SEED } from '../../../histories/plan.ts';
+import { planWalk, SPLIT_BRAIN_SEED } from '../../../change/histories/plan.ts';
 import { CLUSTER_NAMES, type ClusterName, clusterYaml } from '../../../support/clusters.ts';
 import { importsOf, ROOT, resolveImport, sourcesBelow } from '../sources.ts';
 
@@ -21,9 +21,9 @@ function codeOf({ name, path }: Test): string {
 }
 
 function columnOf(test: Test): string {
-  if (test.suite === 'adopt') return 'adopted';
-  if (test.suite === 'vm') return 'vm';
-  return SUITES[test.suite]?.hasSite || /support\/hosts\/(ssh-hosts|volume-hosts|rack|site)\.ts/.test(codeOf(test))
+  if (isWithin(test.name, 'adopt')) return 'adopted';
+  if (test.fixture === 'vm') return 'vm';
+  return FIXTURES[test.fixture].hasSite || /support\/hosts\/(ssh-hosts|volume-hosts|rack|site)\.ts/.test(codeOf(test))
     ? 'ssh'
     : 'local';
 }
@@ -34,7 +34,7 @@ function clusterOf(test: Test): ClusterName {
       codeOf(test),
     ) ?? [];
   const named = CLUSTER_NAMES.find((name) => (prefix === undefined ? name === whole : name.startsWith(prefix)));
-  return named ?? SUITES[test.suite]?.cluster ?? 'e2e';
+  return named ?? FIXTURES[test.fixture].cluster ?? 'e2e';
 }
 
 function networksIn(test: Test): readonly string[] {
@@ -49,11 +49,10 @@ function networksIn(test: Test): readonly string[] {
 describe('the manual', () => {
   const features = Object.values(FEATURES);
 
-  it.each(['local', 'ssh', 'adopted', 'vm'] as const)('has only such tests in the column %s', (column) => {
+  it.each(['local', 'ssh', 'adopted'] as const)('has only such tests in the column %s', (column) => {
     const named = features.flatMap((feature) => feature[column]?.split(' ').map(testOf) ?? []);
     const misplaced = ALL.filter((test) => named.includes(test.name) && columnOf(test) !== column);
-    // It also checks the host of local machines.
-    expect(misplaced.map(({ name }) => name)).toEqual(column === 'local' ? ['contract/preflight'] : []);
+    expect(misplaced.map(({ name }) => name)).toEqual([]);
   });
 
   it("names the pod network of each test's cluster", () => {
@@ -69,11 +68,11 @@ describe('the manual', () => {
 
   it('credits the random walk only with operations of its fixed seed', () => {
     const operations: Readonly<Record<string, readonly string[]>> = {
-      'added and removed machines': ['grow', 'shrink'],
-      'certificate renewal': ['renew'],
-      'a lost quorum': ['recover-quorum'],
+      'Add and remove machines': ['grow', 'shrink'],
+      'Renew certificates': ['renew'],
+      'Recover a lost quorum': ['recover-quorum'],
     };
-    const credited = Object.entries(FEATURES).filter(([, feature]) => testsIn(feature).includes('histories/walk'));
+    const credited = Object.entries(FEATURES).filter(([, feature]) => testsIn(feature).includes('change/histories'));
     const taken: readonly string[] = planWalk(SPLIT_BRAIN_SEED, 15).flatMap((step) =>
       'operation' in step ? [step.operation] : [],
     );
@@ -85,8 +84,9 @@ describe('the manual', () => {
 describe('the record', () => {
   it('has every test file that make test does not run', () => {
     const paths = FILES.map(({ path }) => path).filter((path) => path.endsWith('.test.ts'));
-    const others = paths.filter((path) => !/^test\/(browser|balancers|binaries)\/[^/]+$/.test(path));
-    expect(others.filter((path) => !ALL.some((test) => test.path === path))).toEqual([]);
+    const others = paths.filter((path) => !ALL.some((test) => test.path === path));
+    const fixtures = others.map((path) => testNamed(path.slice('test/'.length, -'.test.ts'.length)).fixture);
+    expect([...new Set(fixtures)].sort()).toEqual(['balancers', 'binaries', 'browser']);
   });
 
   it('has every step', () => {

@@ -1,6 +1,5 @@
 // Cluster tests run on the settings that users get.
 import { describe, expect, it } from 'vitest';
-import { SUITES } from '../../../../scripts/test/suites.ts';
 import { demoSpec } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { CLUSTER_NAMES, clusterYaml, fromInit } from '../../../support/clusters.ts';
@@ -26,12 +25,10 @@ describe('a test cluster', () => {
     expect(machines.map(({ name, zone }) => `${name} ${zone}`)).toEqual(['cp1 a1', 'cp2 b1', 'cp3 c1', 'w3 c1']);
   });
 
-  // The file of an adopted cluster does not come from init.
-  it.each([...Object.keys(SUITES).filter((suite) => suite !== 'adopt'), 'support'])(
-    'is not written from nothing in test/%s',
-    (folder) => {
-      const own = sourcesBelow(`test/${folder}`).filter(({ text }) => HEAD.test(text));
-      expect(own.map(({ path }) => path)).toEqual([]);
-    },
-  );
+  // The file of an adopted cluster does not come from init, and load-balancers/endpoint builds no cluster.
+  it('is not written from nothing', () => {
+    const exempt = /^test\/((adopt|golden|helpers|unit)\/|network\/load-balancers\/endpoint\.)/;
+    const files = sourcesBelow('test').filter(({ path }) => !exempt.test(path));
+    expect(files.filter(({ text }) => HEAD.test(text)).map(({ path }) => path)).toEqual([]);
+  });
 });

@@ -9,17 +9,17 @@ const choose = (only: string, from = ''): object =>
 it('every step belongs to one recorded test', () => {
   const names = Object.values(STEPS).flat();
   expect(names).toEqual([...new Set(names)]);
-  const tests = allTests(ROOT).filter(({ suite }) => ['life', 'operations'].includes(suite));
+  const tests = allTests(ROOT).filter(({ name }) => name.startsWith('life/'));
   expect(Object.keys(choose(names.join(' '))).sort()).toEqual(tests.map(({ name }) => name).sort());
 });
 
 it.each([
-  ['upgrade reboot,drain', '', { 'life/life': ['reboot', 'upgrade'], 'operations/changes': ['drain'] }],
+  ['upgrade reboot,drain', '', { 'life/life': ['reboot', 'upgrade'], 'life/operations/changes': ['drain'] }],
   ['build', '', { 'life/life': ['build'] }],
   ['build drills', '', { 'life/extras': ['build', 'drills'] }],
   ['', 'blackout', { 'life/life': ['blackout', 'upgrade'] }],
   ['', 'build', { 'life/life': ['build', ...STEPS['life/life']] }],
-  ['', 'move-host', { 'operations/faults': ['move-host', 'restore-elsewhere'] }],
+  ['', 'move-host', { 'life/operations/faults': ['move-host', 'restore-elsewhere'] }],
 ])('ONLY="%s" FROM=%s', (only, from, expected) => {
   expect(choose(only, from)).toEqual(expected);
 });

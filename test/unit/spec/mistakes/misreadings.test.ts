@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: users write these variables
-// Valid YAML that does not mean what it seems to. test/binaries/helm-values.test.ts compares the cases with Helm.
+// Valid YAML that does not mean what it seems to. test/addons/helm-values.test.ts compares the cases with Helm.
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { parseDocuments } from '../../../../src/charts/objects.ts';

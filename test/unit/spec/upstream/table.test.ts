@@ -1,4 +1,4 @@
-// The table of flags, fields and gates. test/binaries/flags.test.ts compares it with the real binaries.
+// The table of flags, fields and gates. test/main/flags.test.ts compares it with the real binaries.
 import { describe, expect, it } from 'vitest';
 import { supportedKubernetesVersions } from '../../../../src/artifacts/components.ts';
 import { findEntry, minorOf, NEWEST_MINOR, UPSTREAM } from '../../../../src/spec/upstream/table.ts';

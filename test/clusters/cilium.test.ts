@@ -1,3 +1,0 @@
-import { describeCilium } from '../support/applications/cilium.ts';
-
-describeCilium('Cilium beside kube-proxy, through tunnels', {});

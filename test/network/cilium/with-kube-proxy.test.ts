@@ -1,0 +1,3 @@
+import { describeCilium } from '../../support/applications/cilium.ts';
+
+describeCilium('Cilium beside kube-proxy, through tunnels', {});
