@@ -82,7 +82,7 @@ async function untilExit(socket: WebSocket, { onOutput, stdin, onStart }: ExecSt
   const errors: Buffer[] = [];
   const status = await new Promise<V1Status>((resolve, reject) => {
     socket.on('error', reject).on('close', () => reject(new Error('the connection broke')));
-    socket.on('unexpected-response', (_request, { statusCode }) => reject(notUpgraded(statusCode)));
+    socket.on('unexpected-response', (_request, { statusCode = 0 }) => reject(notUpgraded(statusCode)));
     socket.on('message', (message: Buffer) => {
       const [channel, data] = [message[0], message.subarray(1)];
       // The server opens a channel with an empty message.

@@ -1,7 +1,7 @@
 // The exec endpoint of an API server: WebSockets with a channel for each stream (v5.channel.k8s.io).
 import type { Server } from 'node:http';
 import { createRequire } from 'node:module';
-import type { Duplex } from 'node:stream';
+import type * as ws from 'ws';
 
 /** A program that a test runs in a container. */
 export type Program = (run: ProgramRun) => void | Promise<void>;
@@ -22,23 +22,9 @@ export interface ProgramRun {
   isClosed(): boolean;
 }
 
-interface Socket {
-  readonly readyState: number;
-  send(data: Buffer): void;
-  close(): void;
-  terminate(): void;
-  on(event: 'message', listener: (data: Buffer) => void): void;
-}
-
-interface SocketServer {
-  handleUpgrade(request: object, socket: Duplex, head: Buffer, ready: (socket: Socket) => void): void;
-}
-
 /** Loaded on use: the bundled benchmarks have no node_modules. */
-function createSocketServer(options: object): SocketServer {
-  const { WebSocketServer } = createRequire(import.meta.url)('ws') as {
-    WebSocketServer: new (options: object) => SocketServer;
-  };
+function createSocketServer(options: ws.ServerOptions): ws.WebSocketServer {
+  const { WebSocketServer } = createRequire(import.meta.url)('ws') as typeof ws;
   return new WebSocketServer(options);
 }
 
@@ -83,10 +69,10 @@ function withoutShell(argv: readonly string[]): readonly string[] {
   return argv[0] === 'sh' ? argv.slice(4) : argv;
 }
 
-function readInput(socket: Socket): Promise<string> {
+function readInput(socket: ws.WebSocket): Promise<string> {
   const chunks: Buffer[] = [];
   return new Promise((resolve) => {
-    socket.on('message', (data) => {
+    socket.on('message', (data: Buffer) => {
       if (data[0] === STDIN) chunks.push(data.subarray(1));
       if (data[0] === CLOSE && data[1] === STDIN) resolve(Buffer.concat(chunks).toString());
     });
