@@ -8,8 +8,6 @@ export const FOR_NODE = {
   target: 'node26',
   sourcemap: true,
   logLevel: 'warning',
-  // The Kubernetes library imports a second YAML parser for kuberc files, which quorate does not read.
-  alias: { 'js-yaml': 'node:util' },
   // Scripts for machines and styles of reports, imported as text.
   loader: { '.sh': 'text', '.awk': 'text', '.jq': 'text', '.pl': 'text', '.lua': 'text', '.css': 'text' },
   // Some dependencies are CommonJS and call require, which ES modules lack.

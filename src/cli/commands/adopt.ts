@@ -8,6 +8,7 @@ import { kubeadmFindings } from '../../adopt/kubeadm-findings.ts';
 import { adoptionReport } from '../../adopt/report.ts';
 import { type SurveyOptions, survey } from '../../adopt/survey.ts';
 import type { Survey } from '../../adopt/surveyed.ts';
+import { chooseContext, invalidKubeconfig } from '../../cluster/kube/kubeconfig/parse.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { createFile, replaceUserFile } from '../../core/files/atomic-file.ts';
@@ -26,13 +27,7 @@ import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/opt
 import { planSummary } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { userClient } from '../kubeconfig/user-client.ts';
-import {
-  type ContextFlags,
-  chooseContext,
-  invalidKubeconfig,
-  kubeconfigPaths,
-  readKubeconfigs,
-} from '../kubeconfig/user-context.ts';
+import { type ContextFlags, kubeconfigPaths, readKubeconfigs } from '../kubeconfig/user-context.ts';
 import { DEFAULT_FILE } from '../options/global-options.ts';
 import { renderAdopted, renderAdoption } from '../screens/adoption-screen.ts';
 

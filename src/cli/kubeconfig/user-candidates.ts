@@ -1,8 +1,9 @@
+import { chooseContext, contextNames } from '../../cluster/kube/kubeconfig/parse.ts';
 import { silentContext } from '../../core/context.ts';
 import { timeoutSignal } from '../../core/time/time-factor.ts';
 import type { Candidate } from '../completion/candidates.ts';
 import { userClient } from './user-client.ts';
-import { type ContextFlags, chooseContext, contextNames, kubeconfigPaths, readKubeconfigs } from './user-context.ts';
+import { type ContextFlags, kubeconfigPaths, readKubeconfigs } from './user-context.ts';
 
 const TIMEOUT_MS = 3000;
 

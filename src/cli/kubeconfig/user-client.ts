@@ -3,6 +3,8 @@
 import { resolve } from 'node:path';
 import tls from 'node:tls';
 import { createKubeClient, type KubeClient } from '../../cluster/kube/client.ts';
+import { type ExecCredential, type PluginHost, runPlugin } from '../../cluster/kube/kubeconfig/exec-plugin.ts';
+import { invalidKubeconfig, type UserContext } from '../../cluster/kube/kubeconfig/parse.ts';
 import type { ApiTarget, Credentials } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
@@ -11,8 +13,6 @@ import { proxyFor, proxyPasswords } from '../../core/network/proxy.ts';
 import { trustedCas } from '../../core/network/tls.ts';
 import { fromBase64 } from '../../core/text.ts';
 import { certificatesIn } from '../../pki/inspect.ts';
-import { type ExecCredential, type PluginHost, runPlugin } from './exec-plugin.ts';
-import { invalidKubeconfig, type UserContext } from './user-context.ts';
 
 export interface UserClient {
   /** Runs the credential plugin again once its credentials have expired. Throws API_AUTH_FAILED. */

@@ -9,6 +9,7 @@ import { type RecordOptions, recordCluster } from '../../assess/collect/record.t
 import type { RecordedCertificate, RecordedNode, Recording } from '../../assess/recording.ts';
 import { openFleet } from '../../change/open/open-fleet.ts';
 import { httpStatus } from '../../cluster/kube/client.ts';
+import { chooseContext, invalidKubeconfig, type UserContext } from '../../cluster/kube/kubeconfig/parse.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { amended, hasCode, messageOf, QuorateError } from '../../core/errors.ts';
@@ -21,14 +22,7 @@ import { certificatesIn, tryParseCertificate } from '../../pki/inspect.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { demoSpec } from '../../spec/init.ts';
 import { type UserClient, userClient } from '../kubeconfig/user-client.ts';
-import {
-  type ContextFlags,
-  chooseContext,
-  invalidKubeconfig,
-  kubeconfigPaths,
-  readKubeconfigs,
-  type UserContext,
-} from '../kubeconfig/user-context.ts';
+import { type ContextFlags, kubeconfigPaths, readKubeconfigs } from '../kubeconfig/user-context.ts';
 import { mayBeClusterFile } from '../options/cluster-file.ts';
 import { DEFAULT_FILE } from '../options/global-options.ts';
 import type { Session } from '../session.ts';

@@ -1,55 +1,61 @@
-// Reads the kubeconfig of a control plane. The library's KubeConfig class would load all generated clients.
+// Reads the kubeconfig of a control plane.
 
 import { readFileSync } from 'node:fs';
 import type tls from 'node:tls';
-import { newClusters, newContexts, newUsers, type User } from '@kubernetes/client-node/dist/config_types.js';
-import { ExecAuth } from '@kubernetes/client-node/dist/exec_auth.js';
-import { parse } from 'yaml';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { clientContext } from '../../core/network/tls.ts';
 import { fromBase64 } from '../../core/text.ts';
+import { type ExecCredential, runPlugin } from './kubeconfig/exec-plugin.ts';
+import { chooseContext, type ExecPlugin, parseKubeconfig, type UserContext } from './kubeconfig/parse.ts';
 import type { ApiTarget, CredentialPlugin } from './transport.ts';
 
 /** The current context. Throws KUBE_FAILED. */
 export function targetOf(kubeconfig: string): ApiTarget {
   try {
-    // A pretty error would quote the line, which may hold the key.
-    const file = parse(kubeconfig, { prettyErrors: false, merge: true, logLevel: 'error' }) ?? {};
-    const context = newContexts(file.contexts).find(({ name }) => name === file['current-context']);
-    const cluster = newClusters(file.clusters).find(({ name }) => name === context?.cluster);
-    const user = newUsers(file.users).find(({ name }) => name === context?.user);
-    if (!cluster || !user) throw new Error(`it names no current ${cluster ? 'user' : 'cluster'}`);
+    const context = chooseContext([{ ...parseKubeconfig(kubeconfig), path: 'the file' }], undefined);
+    const { cluster, user } = context;
     return {
-      server: cluster.server,
-      serverName: cluster.tlsServerName,
-      proxy: cluster.proxyUrl,
-      ca: pem(cluster.caData, cluster.caFile),
-      isInsecure: cluster.skipTLSVerify,
-      cert: pem(user.certData, user.certFile),
-      key: pem(user.keyData, user.keyFile),
-      token: user.token ?? user.authProvider?.config?.['id-token'],
+      server: (cluster.server ?? '').replace(/\/$/, ''),
+      serverName: cluster['tls-server-name'],
+      proxy: cluster['proxy-url'],
+      ca: dataOrFile(cluster['certificate-authority-data'], cluster['certificate-authority']),
+      isInsecure: cluster['insecure-skip-tls-verify'] === 'true',
+      cert: dataOrFile(user['client-certificate-data'], user['client-certificate']),
+      key: dataOrFile(user['client-key-data'], user['client-key']),
+      token: user.token ?? dataOrFile(undefined, user.tokenFile)?.trim() ?? user['auth-provider']?.config?.['id-token'],
       username: user.username,
       password: user.password,
-      impersonate: user.impersonateUser,
-      plugin: user.exec ? pluginOf(user) : undefined,
+      impersonate: user.as,
+      plugin: user.exec && pluginOf(context, user.exec),
     };
   } catch (error) {
     throw new QuorateError('KUBE_FAILED', `cannot use the kubeconfig on the control plane: ${messageOf(error)}`);
   }
 }
 
-function pluginOf(user: User): CredentialPlugin {
-  let cache = new ExecAuth();
+function pluginOf(context: UserContext, exec: ExecPlugin): CredentialPlugin {
+  // Requests share the credential, so the end of one request must not end the plugin.
+  const unending = { signal: new AbortController().signal };
+  let credential: ExecCredential | undefined;
   return {
-    exec: user.exec,
-    apply: (options) => cache.applyAuthentication(user, options),
+    // Other programs need a boolean where the parser has kept text.
+    exec: { ...exec, provideClusterInfo: exec.provideClusterInfo === 'true' },
+    apply: async (options) => {
+      if (credential === undefined || Date.parse(credential.expirationTimestamp ?? '') <= Date.now())
+        credential = await runPlugin(unending, context, exec, context.cluster['certificate-authority-data'], {
+          env: {},
+        });
+      const { token, clientCertificateData: cert, clientKeyData: key } = credential;
+      if (cert) Object.assign(options, { cert, key });
+      if (token) options.headers = { ...options.headers, authorization: `Bearer ${token}` };
+    },
     forget: () => {
-      cache = new ExecAuth();
+      credential = undefined;
     },
   };
 }
 
-function pem(data: string | undefined, file: string | undefined): string | undefined {
+function dataOrFile(data: string | undefined, file: string | undefined): string | undefined {
   if (data) return fromBase64(data);
   return file ? readFileSync(file, 'utf8') : undefined;
 }

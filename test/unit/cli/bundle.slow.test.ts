@@ -129,7 +129,7 @@ describe('the npm package', () => {
 
   it('has the licence of every package that it holds code of', () => {
     const texts = readFileSync(join(dir, 'package', 'dist', 'package', 'THIRD-PARTY-LICENSES.txt'), 'utf8');
-    for (const name of ['commander', 'zod', '@kubernetes/client-node', 'preact', 'uplot'])
+    for (const name of ['commander', 'zod', 'preact', 'uplot'])
       expect(texts).toMatch(new RegExp(`^${name} [0-9.]+ \\(.+\\)\n=+\n\n.*[Ll]icense`, 'm'));
   });
 

@@ -58,10 +58,7 @@ describe('house rules', () => {
     const users = [...FILES, ...sourcesBelow('bench')].filter(({ text }) =>
       /(from |import\()'@kubernetes\//.test(text),
     );
-    expect(users.map(({ path }) => path).sort()).toEqual([
-      'src/cluster/kube/api-types.ts',
-      'src/cluster/kube/credentials.ts',
-    ]);
+    expect(users.map(({ path }) => path).sort()).toEqual(['src/cluster/kube/api-types.ts']);
   });
 
   it('local machines get special treatment only through the table of differences', () => {

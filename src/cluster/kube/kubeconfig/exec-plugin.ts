@@ -2,14 +2,13 @@
 // hides login prompts, omits KUBERNETES_EXEC_INFO, and starts the plugin for each request.
 import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { Context } from '../../core/context.ts';
-import { QuorateError } from '../../core/errors.ts';
-import { startChild } from '../../core/processes/child.ts';
-import { lastLine, parseJson } from '../../core/text.ts';
-import { scaled } from '../../core/time/time-factor.ts';
-import { throwIfAborted } from '../../core/time/wait.ts';
-import type { Io } from '../io.ts';
-import type { ExecPlugin, UserContext } from './user-context.ts';
+import type { Context } from '../../../core/context.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { startChild } from '../../../core/processes/child.ts';
+import { lastLine, parseJson } from '../../../core/text.ts';
+import { scaled } from '../../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../../core/time/wait.ts';
+import type { ExecPlugin, UserContext } from './parse.ts';
 
 export interface ExecCredential {
   readonly token?: string;
@@ -19,9 +18,9 @@ export interface ExecCredential {
 }
 
 export interface PluginHost {
-  readonly env: Io['env'];
+  readonly env: Readonly<Record<string, string | undefined>>;
   /** Gets what the plugin tells the user, such as a URL to log in at. */
-  readonly stderr?: Io['stderr'];
+  readonly stderr?: { write(text: string): unknown };
   /** The plugin may use the terminal. */
   readonly isInteractive?: boolean;
 }
@@ -31,7 +30,7 @@ const TIMEOUT_MS = 300_000;
 
 /** Not through runCommand, whose events show arguments: a plugin's can hold a client secret. Throws API_AUTH_FAILED. */
 export async function runPlugin(
-  ctx: Context,
+  ctx: Pick<Context, 'signal'>,
   { user, cluster }: UserContext,
   plugin: ExecPlugin,
   caData: string | undefined,
