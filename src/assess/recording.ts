@@ -83,8 +83,8 @@ export type Kinds = { [K in keyof typeof ITEMS]: z.infer<(typeof ITEMS)[K]> };
 
 export type Kind = keyof Kinds;
 
-export type Evidence = z.infer<typeof EVIDENCE>;
-export type RecordedCertificate = NonNullable<Evidence['certificates']>[number];
+export type FactsOutsideApi = z.infer<typeof EVIDENCE>;
+export type RecordedCertificate = NonNullable<FactsOutsideApi['certificates']>[number];
 
 export interface Recording extends z.infer<typeof HEADER> {
   /** A kind that is missing counts as not recorded. */

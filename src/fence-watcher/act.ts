@@ -12,7 +12,7 @@ import { timeoutSignal } from '../core/time/time-factor.ts';
 import { formatDuration } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { type Decision, decide, isAction } from './decide.ts';
-import { type GatheredEvidence, gatherEvidence } from './evidence.ts';
+import { type GatheredProbeResults, gatherEvidence } from './evidence.ts';
 import { type Reporter, WATCH_VERB } from './report.ts';
 import { carryOut, type Effects } from './sequence.ts';
 import type { Sample, SampledNode } from './situation.ts';
@@ -24,7 +24,7 @@ export interface Case {
   readonly reporter: Reporter;
   readonly sample: Sample;
   readonly node: SampledNode;
-  readonly evidence: GatheredEvidence;
+  readonly evidence: GatheredProbeResults;
 }
 
 /** Decides again under the lock, because another watcher may have acted. Throws LOCKED, and what the fence throws. */

@@ -64,7 +64,7 @@ export interface Situation {
 }
 
 /** What the watcher learns from machines and devices, once it suspects a node. */
-export interface Evidence {
+export interface ProbeResults {
   /** Why the watcher may be on the minority side of a partition. */
   readonly noQuorum?: string;
   readonly otherRun?: string;
@@ -152,14 +152,17 @@ const CLOSE: Decision = { action: 'close' };
 const STOPPED = refuse('stopped', 'somebody has shut it down');
 
 /** Without `evidence`, it never returns an action. */
-export function decide(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
+export function decide(situation: Situation, node: WatchedNode, evidence?: ProbeResults): Decision {
   if (evidence?.witnesses !== undefined) return fenceWithoutWait(situation, node, evidence);
   if (evidence === undefined && maySkipWait(situation, node)) return { action: 'check', isBrief: true };
   return decideByTimers(situation, node, evidence);
 }
 
-/** The wait only prevents a needless power cut. All other conditions apply as if it were over. */
-function asIfLost(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
+/**
+ * Decides as if the node had been unreachable for `afterMs`. That wait only prevents a needless power cut, so a machine
+ * that is already off skips it. All other conditions still apply.
+ */
+function asIfLost(situation: Situation, node: WatchedNode, evidence?: ProbeResults): Decision {
   const lost = { ...node, unreachableMs: situation.afterMs };
   const nodes = situation.nodes.map((other) => (other.name === node.name ? lost : other));
   return decideByTimers({ ...situation, nodes }, lost, evidence);
@@ -172,7 +175,7 @@ function maySkipWait(situation: Situation, node: WatchedNode): boolean {
   return asIfLost(situation, node).action === 'check';
 }
 
-function fenceWithoutWait(situation: Situation, node: WatchedNode, evidence: Evidence): Decision {
+function fenceWithoutWait(situation: Situation, node: WatchedNode, evidence: ProbeResults): Decision {
   const { power, witnesses = 0 } = evidence;
   if (!hasLostPower(power)) return WAIT;
   const found = signsOfLife(node, evidence);
@@ -182,7 +185,7 @@ function fenceWithoutWait(situation: Situation, node: WatchedNode, evidence: Evi
   return decision.action === 'fence' ? { ...decision, isFoundOff: true } : decision;
 }
 
-function decideByTimers(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
+function decideByTimers(situation: Situation, node: WatchedNode, evidence?: ProbeResults): Decision {
   // If the power has returned, the shorter wait for a machine that is off no longer applies.
   if (node.isSeenOff && evidence !== undefined && evidence.power !== 'off')
     return decideByTimers(situation, { ...node, isSeenOff: false }, evidence);
@@ -195,7 +198,7 @@ function decideByTimers(situation: Situation, node: WatchedNode, evidence?: Evid
   return next(evidence);
 }
 
-type Step = Decision | ((evidence: Evidence) => Decision);
+type Step = Decision | ((evidence: ProbeResults) => Decision);
 
 export const isInProgress = (progress?: Progress): progress is Progress =>
   progress !== undefined && progress.phase !== 'finished';
@@ -263,7 +266,7 @@ function whyWaitFor({ nowMs, bootMs }: Situation, others: readonly WatchedNode[]
   return restarting && refuse('one-at-a-time', `${restarting.name} has not returned yet`);
 }
 
-function fenceOrRefuse(situation: Situation, node: WatchedNode, evidence: Evidence): Decision {
+function fenceOrRefuse(situation: Situation, node: WatchedNode, evidence: ProbeResults): Decision {
   const { name, progress } = node;
   const { signs, votes, power } = evidence;
   if (signs.length > 0 && isInProgress(progress)) return CLOSE;
@@ -291,14 +294,14 @@ function whyNoMoreRestarts({ nowMs }: Situation, { progress, refused }: WatchedN
   return refuse('gave-up', `it has failed again after ${MAX_RESTARTS} restarts within a day`);
 }
 
-function whyRebooting({ nowMs, bootMs }: Situation, node: WatchedNode, { power }: Evidence): Refusal | undefined {
+function whyRebooting({ nowMs, bootMs }: Situation, node: WatchedNode, { power }: ProbeResults): Refusal | undefined {
   const { rebootMs = -Infinity, fault } = node;
   if (nowMs - rebootMs >= bootMs || fault?.kind === 'disk' || isOff(power)) return undefined;
   return refuse('booting', `it was asked to reboot, so it gets ${formatDuration(bootMs)} to boot`);
 }
 
 /** For a NotReady node whose machine runs. Its containers may run too, and a power cut loses their unsynced writes. */
-function insteadOfPowerCut(situation: Situation, node: WatchedNode, evidence: Evidence): Decision | undefined {
+function insteadOfPowerCut(situation: Situation, node: WatchedNode, evidence: ProbeResults): Decision | undefined {
   const { bootMs } = situation;
   const { fault, unreachableMs, rebootMs } = node;
   const { vitals } = evidence;
@@ -317,12 +320,12 @@ function insteadOfPowerCut(situation: Situation, node: WatchedNode, evidence: Ev
   return rebootMs === undefined ? (whyNoMoreRestarts(situation, node) ?? { action: 'reboot' }) : undefined;
 }
 
-function signsOfLife(node: WatchedNode, { signs, votes }: Evidence): readonly string[] {
+function signsOfLife(node: WatchedNode, { signs, votes }: ProbeResults): readonly string[] {
   const isVoting = votes.voters.some(({ name, up }) => name === node.name && up);
   return isVoting ? [...signs, 'its etcd member votes'] : signs;
 }
 
-function whyAlive(situation: Situation, node: WatchedNode, evidence: Evidence): Refusal | undefined {
+function whyAlive(situation: Situation, node: WatchedNode, evidence: ProbeResults): Refusal | undefined {
   const found = signsOfLife(node, evidence);
   if (found.length === 0) return undefined;
   if (node.fault === undefined) return refuse('alive', `it still answers: ${found.join('; ')}`);
@@ -336,7 +339,11 @@ function whyNotSwitch(power: PowerReading): Refusal | undefined {
 }
 
 /** A server in POST looks like one that hangs. Only its devices and peers show that the power has just returned. */
-function whyBooting({ nodes, nowMs, bootMs }: Situation, node: WatchedNode, evidence: Evidence): Refusal | undefined {
+function whyBooting(
+  { nodes, nowMs, bootMs }: Situation,
+  node: WatchedNode,
+  evidence: ProbeResults,
+): Refusal | undefined {
   const { power, heartbeatMs = 0 } = evidence;
   if (isOff(power)) return undefined;
   const isRecent = (ms = -Infinity) => nowMs - ms < bootMs;

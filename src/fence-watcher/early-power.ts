@@ -14,7 +14,7 @@ const ASK_AGAIN_MS = 3_000;
 
 type Node = WatchedNode & { readonly trusted: readonly PowerSwitch[] };
 
-/** Of one outage of a node. */
+/** What a node's device has reported during one outage. */
 interface Readings {
   /** When its device was last asked because the node was late. Infinity: it is not asked for that again. */
   askedMs: number;
@@ -44,14 +44,14 @@ export class EarlyPower {
     return { isSeenOff: readings?.isOffWhileUnreachable, isOffWhileLate: readings?.isOffWhileLate };
   }
 
-  /** For the rest of this outage, the node is fenced only once it is unreachable. */
-  needsTimers(name: string): void {
+  /** Stops trusting an early "off" for this outage: the node is fenced only once it is unreachable. */
+  requireUnreachable(name: string): void {
     Object.assign(this.#readings(name), { askedMs: Infinity, isOffWhileLate: false });
   }
 
-  /** For the rest of this outage, the whole wait applies. */
-  needsWholeWait(name: string): void {
-    this.needsTimers(name);
+  /** Stops trusting any "off" for this outage: the node must be unreachable for the whole of `afterMs`. */
+  requireWholeWait(name: string): void {
+    this.requireUnreachable(name);
     this.#readings(name).isOffWhileUnreachable = false;
   }
 
@@ -60,7 +60,7 @@ export class EarlyPower {
     const found = await mapLimit(nodes, MACHINES_AT_ONCE, async (node) => {
       if (node.trusted.length === 0 || isDownOnPurpose(node)) return false;
       if ((node.unreachableMs ?? -1) < offAfterMs) return this.#readLate(ctx, node, nowMs);
-      this.needsTimers(node.name);
+      this.requireUnreachable(node.name);
       const readings = this.#readings(node.name);
       if (readings.isOffWhileUnreachable !== undefined) return false;
       readings.isOffWhileUnreachable = false;
@@ -80,8 +80,6 @@ export class EarlyPower {
   }
 
   #readings(name: string): Readings {
-    const readings = this.#outages.get(name) ?? { askedMs: -Infinity, isOffWhileLate: false };
-    this.#outages.set(name, readings);
-    return readings;
+    return this.#outages.getOrInsert(name, { askedMs: -Infinity, isOffWhileLate: false });
   }
 }

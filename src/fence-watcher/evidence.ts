@@ -10,12 +10,12 @@ import { clusterView, runsEtcd } from '../cluster/view/view.ts';
 import type { Context } from '../core/context.ts';
 import { findByName } from '../core/per-object.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { type Evidence, isInProgress } from './decide.ts';
+import { isInProgress, type ProbeResults } from './decide.ts';
 import { readFirstDevice } from './early-power.ts';
 import type { Sample, SampledNode } from './situation.ts';
 import { readVitals } from './vitals.ts';
 
-export interface GatheredEvidence extends Evidence, Responding {
+export interface GatheredProbeResults extends ProbeResults, Responding {
   /** The machines that hold the operator lock. */
   readonly observed: Observation;
 }
@@ -33,9 +33,10 @@ export async function gatherEvidence(
   ctx: Context,
   sample: Sample,
   node: SampledNode,
-  before?: GatheredEvidence,
-): Promise<GatheredEvidence> {
-  // The probes of brief evidence are a moment old, and the caller reads the node's Lease again.
+  before?: GatheredProbeResults,
+): Promise<GatheredProbeResults> {
+  // Only gatherBriefEvidence sets `witnesses`. It has just probed the machine, so only the fence device is asked again.
+  // The caller notices if the kubelet has renewed its Lease meanwhile.
   if (before?.witnesses !== undefined) return { ...before, power: await readFirstDevice(ctx, node) };
   const { fleet, kube, nodes } = sample;
   // A login would wait for a hung disk, and the node's Lease already shows that the machine runs.
@@ -52,12 +53,15 @@ export async function gatherEvidence(
   return { ...responding, ...cluster, signs, heartbeatMs, vitals, otherRun };
 }
 
-/** For a late node that its first device has reported as off. Another run shows when the lock is taken. */
+/**
+ * For a late node that its first device has reported as off. It does not check for another operator's run: taking the
+ * lock finds that.
+ */
 export async function gatherBriefEvidence(
   ctx: Context,
   { fleet, nodes }: Sample,
   node: SampledNode,
-): Promise<GatheredEvidence> {
+): Promise<GatheredProbeResults> {
   const [cluster, probed, power] = await Promise.all([
     askControlPlanes(ctx, fleet, node, [node, ...nodes.filter(isInTrouble)]),
     briefSigns(ctx, fleet, node.observed),
@@ -75,7 +79,7 @@ async function askControlPlanes(
   fleet: Fleet,
   node: SampledNode,
   silent: readonly SampledNode[],
-): Promise<Pick<GatheredEvidence, 'observed' | 'votes' | 'noQuorum'>> {
+): Promise<Pick<GatheredProbeResults, 'observed' | 'votes' | 'noQuorum'>> {
   const { spec } = fleet;
   const machine = findByName(spec.machines, node.name);
   const isVoter = machine !== undefined && runsEtcd(spec, machine);

@@ -50,7 +50,10 @@ async function fence(
   await effects.taint(restarts);
 }
 
-/** It counts as failed until it has succeeded, because the watcher's own host may be the one that loses power. */
+/**
+ * The record says that the power cut has failed until it has succeeded. The watcher may not live to record a failure,
+ * for example if the device switches the watcher's own host off.
+ */
 async function switchOff(effects: Effects, failed: Omit<Progress, 'at' | 'phase'>, isCounted: boolean): Promise<void> {
   // The write also proves that etcd has its quorum now.
   await effects.record({ ...failed, phase: isCounted ? 'powered-off' : 'powering-off' });

@@ -65,7 +65,7 @@ export class Sampler {
 
   /** For later samples: what the node's devices have just reported. */
   notePower(name: string, power: PowerReading): void {
-    if (power !== 'off') this.earlyPower.needsWholeWait(name);
+    if (power !== 'off') this.earlyPower.requireWholeWait(name);
     const nowMs = Date.now();
     const { sinceMs = nowMs, downMs } = this.#deviceOutages.get(name) ?? {};
     if (typeof power === 'string') this.#deviceOutages.set(name, { downMs });

@@ -198,7 +198,8 @@ class Watcher {
       this.#pauses.delete(node.name);
       await this.#reporter.recovered(sample, node);
     }
-    // One node in a round, because examining it outlasts the sample. Nodes take turns, so fences precede restarts.
+    // A round examines one node, because the sample is outdated afterwards. Nodes take turns, so all dead nodes are
+    // fenced before the first is restarted.
     const dueMs = ({ name }: SampledNode) => this.#pauses.get(name)?.untilMs ?? 0;
     const suspects = decisions.filter((one) => one.action === 'check');
     const [suspect] = suspects.sort((a, b) => dueMs(a.node) - dueMs(b.node));
@@ -227,7 +228,7 @@ class Watcher {
     }
   }
 
-  /** A node gets one such attempt in an outage, which starts no pause: the regular examination must not come later. */
+  /** Each outage gets one brief examination. It starts no pause, which would delay the regular examination. */
   async #examineBriefly(ctx: Context, before: Sample, suspect: SampledNode): Promise<Decision> {
     const { name } = suspect;
     let isShared = false;
@@ -244,7 +245,7 @@ class Watcher {
     } catch (error) {
       return refusalFor(ctx, error);
     } finally {
-      if (!isShared) this.#sampler.earlyPower.needsTimers(name);
+      if (!isShared) this.#sampler.earlyPower.requireUnreachable(name);
     }
   }
 

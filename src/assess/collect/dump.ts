@@ -146,7 +146,7 @@ function typeOfItems({ apiVersion, kind }: KubernetesObject): KubernetesObject {
   return typeof kind === 'string' && /.List$/.test(kind) ? { apiVersion, kind: kind.replace(/List$/, '') } : {};
 }
 
-/** Large, and read only in ways that a null does not disturb. */
+/** Fields whose nulls may stay: they are large, and their readers accept a null. */
 const UNTOUCHED = new Set(['managedFields', 'conditions', 'images']);
 
 /** For Kubernetes, null is the same as a missing field. In place. */

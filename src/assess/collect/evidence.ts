@@ -10,7 +10,7 @@ import { timeoutSignal } from '../../core/time/time-factor.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/scripts/script.ts';
-import { type Evidence, itemsOf, type RecordedNode, type Recording } from '../recording.ts';
+import { type FactsOutsideApi, itemsOf, type RecordedNode, type Recording } from '../recording.ts';
 import inspectNode from './inspect-node.sh';
 import { firstToExpire } from './own-cluster.ts';
 import { hostOf } from './values.ts';
@@ -76,7 +76,7 @@ export async function withNodes(
   return { ...recording, evidence: { ...found, ...known, certificates } };
 }
 
-function evidenceFrom(seen: readonly [string, Lines][], nodes: readonly RecordedNode[]): Evidence {
+function evidenceFrom(seen: readonly [string, Lines][], nodes: readonly RecordedNode[]): FactsOutsideApi {
   const kubelets = seen.flatMap(([node, lines]) => {
     const host = hostOf(lines('kubelet')[0]?.[0]);
     return host === undefined ? [] : [{ node, host, addresses: lines('address').flat() }];
@@ -95,12 +95,15 @@ function evidenceFrom(seen: readonly [string, Lines][], nodes: readonly Recorded
       firstToExpire(node, Object.fromEntries(lines('certificate').map(([path, pem = '']) => [path, fromBase64(pem)]))),
     ),
     etcdMembers: members,
-    // A backup that runs elsewhere leaves no trace here, so none found is not "none scheduled".
+    // A backup may run elsewhere and leave no trace on these nodes. So if none is found, the field stays unknown.
     backup: backups.length === 0 ? undefined : { scheduled: true, ...result },
   };
 }
 
-function membersIn(json: string | undefined, nodes: readonly RecordedNode[]): NonNullable<Evidence['etcdMembers']> {
+function membersIn(
+  json: string | undefined,
+  nodes: readonly RecordedNode[],
+): NonNullable<FactsOutsideApi['etcdMembers']> {
   const { members = [] } = (parseJson(json) ?? {}) as {
     members?: { name?: string; peerURLs?: string[]; isLearner?: boolean }[];
   };

@@ -11,7 +11,7 @@ const NAMING: readonly (readonly [key: string, tool: string])[] = [
   ['kustomize.toolkit.fluxcd.io/name', 'Flux Kustomization'],
   ['meta.helm.sh/release-name', 'Helm'],
 ];
-/** Their presence is the mark. */
+/** Labels and annotations that identify a tool by their key alone. */
 const MARKING: readonly (readonly [key: string, tool: string])[] = [
   ['objectset.rio.cattle.io/hash', "Rancher's deploy controller"],
   ['eks.amazonaws.com/component', 'the EKS add-on'],

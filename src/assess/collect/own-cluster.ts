@@ -12,7 +12,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { BACKUP_TIMER } from '../../node/jobs/backup-units.ts';
 import { endsByPath } from '../../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers } from '../../spec/types.ts';
-import type { Evidence, RecordedCertificate, Recording } from '../recording.ts';
+import type { FactsOutsideApi, RecordedCertificate, Recording } from '../recording.ts';
 import { type RecordOptions, recordCluster } from './record.ts';
 
 /**
@@ -39,7 +39,7 @@ export function evidenceOf(
   spec: ClusterSpec,
   observed: Observation,
   watcher: FenceWatcher | undefined = ifPresent(observed.kube)?.fenceWatcher,
-): Evidence {
+): FactsOutsideApi {
   const etcdMembers = clusterView(spec, observed).members.map(({ name, machine, isLearner, isUp }) => ({
     name,
     node: machine?.name,
@@ -69,7 +69,7 @@ export function evidenceOf(
   };
 }
 
-/** Of a machine's certificates, as PEM by path. They are renewed together, so one speaks for all. */
+/** `pems`: a machine's certificates, by path. They are renewed together, so the first to expire is enough. */
 export function firstToExpire(node: string, pems: Readonly<Record<string, string>>): RecordedCertificate[] {
   const all = endsByPath(pems).flatMap(({ path, endsMs }): RecordedCertificate[] => {
     const notAfter = endsMs === undefined ? undefined : new Date(endsMs).toISOString();

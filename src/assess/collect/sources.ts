@@ -125,9 +125,7 @@ export class Recorder {
 
   /** The kind counts as recorded even if it has no object. */
   see(kind: Kind): Map<string, Kinds[Kind][]> {
-    const list = this.#lists.get(kind) ?? new Map();
-    this.#lists.set(kind, list);
-    return list;
+    return this.#lists.getOrInsertComputed(kind, () => new Map());
   }
 
   add(object: KubernetesObject, from: Source | undefined = sourceOf(object)): void {

@@ -17,7 +17,7 @@ import { whyDown, whyUnbacked } from './failures/down.ts';
 import { isShown, lostIn, type Simulated, simulate } from './failures/failures.ts';
 import { databaseSign } from './fixes/caution.ts';
 import { repair } from './fixes/remedies.ts';
-import { add, append, byRank, cached, compareText, sum } from './maps.ts';
+import { add, append, byRank, compareText, sum } from './maps.ts';
 import { chainsOf, dependentsOf, isMonitoring, isResolver, pauseOf, withNeeds, withoutPods } from './needs.ts';
 import { isPerNode, memberSets, ownSign, PRIMARY_VALUE } from './patterns.ts';
 
@@ -87,9 +87,9 @@ class Harms {
     return this.worstFirst(links ?? [])[0];
   }
 
-  /** Without harm, it is the failure that takes most of its pods. */
+  /** The failure that harms the subject most. If none harms it, the failure that takes most of its pods. */
   linkOf(subject: Subject): Link | undefined {
-    return cached(this.links, subject, () => {
+    return this.links.getOrInsertComputed(subject, () => {
       const harmed = this.worstOf(idOf(subject.name), subject);
       if (harmed !== undefined) return harmed;
       const shares = new Map<Failure, number>();
@@ -109,7 +109,10 @@ class Harms {
     return [...outcomes].flatMap(([failure, outcome]) => (outcome === 'keeps-serving' ? [] : { ...failure, outcome }));
   }
 
-  /** Unread settings matter if they may name what stops: a Service nearby, or a database without clients. */
+  /**
+   * Why an entry may need more than is known: its pods take settings from ConfigMaps or Secrets, which are not read.
+   * Those may name something that stops, such as a Service nearby or a database without known clients.
+   */
   private unreadBy({ backends }: Entry): { why: string; link?: Link } | undefined {
     const { cluster } = this;
     const hasServices = ({ namespace }: ObjectName) => isSeen(cluster.recording, 'services', namespace);
@@ -150,12 +153,12 @@ class Harms {
     const empty = withoutPods(this.cluster, entry);
     const broken = links.find(whyDown);
     const down = whyUnbacked(this.cluster, entry) ?? (broken && `${idOf(broken.name)} ${whyDown(broken)}`);
-    const isUnjudged = [...entry.backends].every(({ groups }) => groups.length === 0) && down === undefined;
+    const hasNoKnownPods = [...entry.backends].every(({ groups }) => groups.length === 0) && down === undefined;
     const unknown = entry.unserved
       ? `the controller of ${idOf(entry.unserved)} was not found`
       : empty && !down
         ? `Service ${keyOf(empty.name)} has no pods: check its selector and replicas`
-        : isUnjudged
+        : hasNoKnownPods
           ? 'no pod is behind it'
           : unread?.why;
     const repairs = broken ? repair(broken.groups).map(({ id }) => id) : [];
@@ -180,7 +183,7 @@ function shownOf(backends: readonly Subject[]): readonly Subject[] {
   return open.length === 0 ? backends : open;
 }
 
-/** What no entry speaks for. Several Services of one workload are one application. */
+/** The applications that are the backend of no entry. Several Services of one workload are one application. */
 function others(cluster: Cluster, harms: Harms, options: Options): Application[] {
   const subjects = new Map(cluster.subjects.map((subject) => [idOf(subject.name), subject]));
   const entries = entriesOf(cluster);
@@ -234,7 +237,7 @@ export function applicationsOf(cluster: Cluster, results: readonly Simulated[], 
   const entries = entriesOf(cluster).filter((entry) => isChosen(options, entry));
   const rank = ({ down, accepted, outcome, weakest: link, kind, minor }: Application) => {
     const [level = 0, ...rest] = link ? harms.gravity(link) : [];
-    // What has a Service has clients, and nobody depends on a pod without a controller.
+    // An internal Service ranks above a workload, because it has clients. A pod without a controller ranks last.
     const weight = kind === 'internal' ? ({ Service: 2, Pod: 0 }[link?.subject.kind ?? ''] ?? 1) : minor ? 0 : 3;
     const stopping = level >= severity('returns') ? 1 + weight : 0;
     const classes = [accepted === undefined, !!down, kind === 'cluster'].map(Number);

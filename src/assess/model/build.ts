@@ -171,10 +171,10 @@ function addSetsWithoutService(cluster: Cluster): void {
 }
 
 function addRemainingWorkloads(cluster: Cluster): void {
-  const isJudged = ({ subjects }: Group) => subjects.some(({ isAuxiliary }) => !isAuxiliary);
+  const hasOwnSubject = ({ subjects }: Group) => subjects.some(({ isAuxiliary }) => !isAuxiliary);
   for (const workload of workloadsOf(cluster)) {
     if (workload.controller === 'job' || staysOnNode(workload)) continue;
-    if (workload.groups.some((group) => isPerNode(group) || isJudged(group))) continue;
+    if (workload.groups.some((group) => isPerNode(group) || hasOwnSubject(group))) continue;
     addSubject(cluster, workload.name, workload.groups, {});
   }
 }
@@ -204,8 +204,8 @@ export function subjectOfSet(set: MemberSet): Subject | undefined {
   return all.find(({ needsPrimary }) => needsPrimary) ?? all[0];
 }
 
-/** The subject that speaks for a Service. */
-export function judgedFor(subject: Subject): Subject | undefined {
+/** The subject whose result stands for a Service. For a Service of standbys, that is the database's main Service. */
+export function representativeOf(subject: Subject): Subject | undefined {
   if (!subject.isAuxiliary) return subject;
   const set = commonSet(subject.groups);
   return set && subjectOfSet(set);

@@ -14,7 +14,7 @@ import {
   type Requirement,
   type Taint,
 } from '../recording.ts';
-import { append, cached, compareText } from './maps.ts';
+import { append, compareText } from './maps.ts';
 import {
   CORDONED,
   LabelIndex,
@@ -224,7 +224,10 @@ function signature(pod: RecordedPod, { controller }: Workload): string {
   ]);
 }
 
-/** Nobody gives a task a budget or a lasting address. A virtual machine's pod looks like a task otherwise. */
+/**
+ * Tells a long-running pod from a one-off task. For example, a PodDisruptionBudget selects it, or a virtual machine
+ * owns it.
+ */
 export function isMeantToStay({ recording }: Cluster, { namespace, labels, owner }: RecordedPod): boolean {
   const selects = (one: { namespace: string }, by?: LabelSelector) =>
     one.namespace === namespace && by && meets(labels, requirementsOf(by));
@@ -242,14 +245,14 @@ function addPods(cluster: Cluster): void {
   for (const recorded of itemsOf(cluster.recording, 'pods')) {
     const name = workloadName(cluster, recorded);
     const id = `${name.kind}/${keyOf(name)}`;
-    const { workload, groups } = cached(workloads, id, () => {
+    const { workload, groups } = workloads.getOrInsertComputed(id, () => {
       const custom = recorded.transient && (name.kind === 'Job' || !isMeantToStay(cluster, recorded)) ? 'job' : 'other';
       const controller = recorded.owner === undefined ? 'none' : (CONTROLLERS.get(recorded.owner.kind) ?? custom);
       const own = recordedWorkloads(cluster).get(id);
       const accepted = own?.accepted ?? recorded.accepted ?? cluster.namespaces.get(recorded.namespace)?.accepted;
       return { workload: { name, controller, recorded: own, accepted, groups: [] }, groups: new Map() };
     });
-    const group = cached(groups, signature(recorded, workload), () => {
+    const group = groups.getOrInsertComputed(signature(recorded, workload), () => {
       const made = {
         cluster,
         spec: recorded,

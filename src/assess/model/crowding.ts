@@ -92,14 +92,14 @@ export function movedWorkload({ groups }: Spread): string {
   return objectName(replacedPod(groups).group.workload.name);
 }
 
-/** A crowded spread has a ready pod. */
+/** The pod to evict. A crowded spread always has a ready one. */
 const replacedPod = (groups: readonly Group[]): Pod => servingPods(groups)[0] as Pod;
 
 function operatedSets(cluster: Cluster, { groups }: Spread): readonly MemberSet[] {
   return memberSets(cluster).filter(({ operator }) => operator.some((group) => groups.includes(group)));
 }
 
-/** An operator must not leave one primary for another. */
+/** The nodes that an evicted pod must not land on. A database's operator avoids the nodes of all its primaries. */
 function avoidedNodes(cluster: Cluster, spread: Spread): readonly Node[] {
   const { kind, topology, crowdedIn = '', groups } = spread;
   if (topology === 'zone') return cluster.zones.get(crowdedIn) ?? [];

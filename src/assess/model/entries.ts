@@ -1,11 +1,11 @@
 // What users reach: host names, routes and exposed Services, and what carries their traffic into the cluster.
 import type { Impact } from '../findings.ts';
 import type { RecordedRoute } from '../recording.ts';
-import { isExposed, judgedFor, METRICS } from './build.ts';
+import { isExposed, METRICS, representativeOf } from './build.ts';
 import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
 import { layoutOf, nodeAt } from './control-plane/layout.ts';
 import { INGRESS_CONTROLLERS, OUTSIDE_CLASS } from './known.ts';
-import { append, cached } from './maps.ts';
+import { append } from './maps.ts';
 import { mainImage, ownSign } from './patterns.ts';
 import { labelOf } from './scheduler/selectors.ts';
 
@@ -47,7 +47,7 @@ const candidates = memo(({ services }: Cluster) => {
   return fronts;
 });
 
-/** By their images. One without a Service for clients listens on its nodes. */
+/** The ingress controllers, found by their images. One without a Service for clients listens on its nodes. */
 const controllers = memo(({ groups }: Cluster) =>
   INGRESS_CONTROLLERS.flatMap(([className, image]) => {
     const workloads = new Set(groups.filter(({ spec }) => image.test(mainImage(spec))).map(({ workload }) => workload));
@@ -89,7 +89,8 @@ export function emptyEntry(name: string, kind: Entry['kind']): Entry {
 export const entriesOf = memo((cluster: Cluster): Entry[] => {
   const { recording, services } = cluster;
   const entries = new Map<string, Entry>();
-  const entry = (name: string, kind: Entry['kind']) => cached(entries, `${kind} ${name}`, () => emptyEntry(name, kind));
+  const entry = (name: string, kind: Entry['kind']) =>
+    entries.getOrInsertComputed(`${kind} ${name}`, () => emptyEntry(name, kind));
   for (const route of [...itemsOf(recording, 'ingresses'), ...itemsOf(recording, 'routes')]) {
     const { kind, namespace, name, hosts, backends, backendsByHost = {} } = route;
     // A route whose parent is a Service belongs to a mesh.
@@ -102,16 +103,16 @@ export const entriesOf = memo((cluster: Cluster): Entry[] => {
       for (const front of fronts ?? []) one.fronts.add(front);
       for (const key of (Object.hasOwn(backendsByHost, host ?? '') && backendsByHost[host ?? '']) || backends) {
         const service = services.get(key);
-        const judged = service && judgedFor(service);
-        if (judged) one.backends.add(judged);
+        const backend = service && representativeOf(service);
+        if (backend) one.backends.add(backend);
         else if (!service && isSeen(recording, 'services', key.split('/')[0])) one.missing.add(key);
       }
     }
   }
   const fronts = new Set([...entries.values()].flatMap((one) => [...one.fronts]));
   for (const [key, subject] of services) {
-    const judged = subject.service && isExposed(subject.service) && !fronts.has(subject) && judgedFor(subject);
-    if (judged) entry(key, 'service').backends.add(judged);
+    const backend = subject.service && isExposed(subject.service) && !fronts.has(subject) && representativeOf(subject);
+    if (backend) entry(key, 'service').backends.add(backend);
   }
   for (const subject of cluster.subjects.filter((one) => !one.service && !one.namedBy && !fronts.has(one))) {
     const isWayIn = (group: Group) => (group.spec.tunnel || servesHostPort(group)) && !ownSign(group.workload);

@@ -7,7 +7,7 @@ import { tolerationFor, UNREACHABLE } from './scheduler/selectors.ts';
 import { volumesOf } from './scheduler/volumes.ts';
 import { plus, REATTACH, tolerationSeconds } from './timing.ts';
 
-/** Looking for signs of life, and switching off. */
+/** The time that the watcher takes to probe a machine and to switch it off. */
 const SWITCHING: Duration = { min: 5, max: 60 };
 
 export const FENCED = 'it needs the fence watcher, and a fence device that responds';

@@ -16,7 +16,7 @@ import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effe
 import type { Disruption } from './failures/disruption.ts';
 import { awaitsFence, fenceDelay, fencedAfter, uncoveredRemark } from './fencing.ts';
 import { ADD_CAPACITY, ADD_NODES, advice, honorTaints, leaveLostNodes, nameOf } from './fixes/remedies.ts';
-import { add, append, cached } from './maps.ts';
+import { add, append } from './maps.ts';
 import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './scheduler/placement.ts';
 import { type Pool, poolOf } from './scheduler/pools.ts';
 import { selectsUnseenNamespaces } from './scheduler/rules.ts';
@@ -197,7 +197,7 @@ export class Forecasts {
   of(group: Group): Forecast {
     this.unavailable ??= this.webhooksDown();
     const { unavailable, complete } = this;
-    return cached(complete, group, () => {
+    return complete.getOrInsertComputed(group, () => {
       // Pods that need each other to start find this entry.
       complete.set(group, NEVER_STARTS);
       return withStartNeeds(this.withWebhooks(unavailable, group), group, this);
@@ -235,7 +235,7 @@ export class Forecasts {
       isSeen(group.cluster.recording, 'nodes') &&
       volumesOf(group).affinity.length > 0
     ) {
-      const isReachable = cached(this.surviving, poolOf(group), () =>
+      const isReachable = this.surviving.getOrInsertComputed(poolOf(group), () =>
         poolOf(group).nodes.some((node) => !this.disruption.nodes.has(node)),
       );
       if (!isReachable) return unschedulable(group, 'volume', this.disruption);
@@ -276,7 +276,7 @@ export class Forecasts {
   }
 
   private withPresentNodes(group: Group): Forecast {
-    return cached(this.ignoringWebhooks, group, () => {
+    return this.ignoringWebhooks.getOrInsertComputed(group, () => {
       const placement = this.placements.byGroup.get(group);
       const forecast =
         this.unreplaced.get(group) ?? whyNotSimulated(group) ?? (placement && this.whyNotRunning(group, placement));

@@ -7,7 +7,7 @@ import { balancesLocally, clientsOf } from './control-plane/clients.ts';
 import { layoutOf } from './control-plane/layout.ts';
 import { entriesOf } from './entries.ts';
 import { withoutPods } from './needs.ts';
-import { backupEvidence } from './risks.ts';
+import { backupStatusOf } from './risks.ts';
 import { podWebhooks } from './webhooks.ts';
 
 /**
@@ -58,7 +58,7 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
   const { distribution, location, datastore, instances } = layoutOf(cluster);
   if (distribution === 'managed') return [];
   const { evidence } = cluster.recording;
-  const backup = backupEvidence(cluster);
+  const backup = backupStatusOf(cluster);
   const found: Unknown[] = [];
   const note = (code: string, fact: string, unknown: string) =>
     found.push({ code, message: `${fact}. Not known: ${unknown}` });

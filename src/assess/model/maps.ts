@@ -1,13 +1,5 @@
-export function cached<K, V>(map: Map<K, V>, key: K, make: () => V): V {
-  const known = map.get(key);
-  if (known !== undefined || map.has(key)) return known as V;
-  const value = make();
-  map.set(key, value);
-  return value;
-}
-
 export function append<K, V>(map: Map<K, V[]>, key: K, value: V): void {
-  cached(map, key, () => []).push(value);
+  map.getOrInsertComputed(key, () => []).push(value);
 }
 
 export function add<K>(map: Map<K, number>, key: K, amount = 1): void {

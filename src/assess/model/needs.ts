@@ -2,12 +2,12 @@
 
 import { resolverOf } from '../collect/hosts.ts';
 import type { Options } from '../findings.ts';
-import { isExposed, judgedFor, namedMembers, subjectOfSet } from './build.ts';
+import { isExposed, namedMembers, representativeOf, subjectOfSet } from './build.ts';
 import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
 import { isDns } from './control-plane/clients.ts';
 import { addressesOf, nodeAt } from './control-plane/layout.ts';
 import { type Entry, entriesOf, servesHostPort } from './entries.ts';
-import { append, cached } from './maps.ts';
+import { append } from './maps.ts';
 import { mainImage, memberSets, ownSign, type Sign } from './patterns.ts';
 import { labelOf } from './scheduler/selectors.ts';
 import { volumesOf } from './scheduler/volumes.ts';
@@ -62,7 +62,7 @@ const graphOf = memo((cluster: Cluster) => {
     const isOwn = (other: Subject) => other.groups[0]?.workload === subject.groups[0]?.workload;
     const members = subject.groups.flatMap(namedMembers).flatMap((one) => one.subjects.filter((s) => s.namedBy));
     const others = [...called, ...members, ...subject.groups.flatMap((group) => serversOf(group).subjects)]
-      .flatMap((other) => judgedFor(other) ?? [])
+      .flatMap((other) => representativeOf(other) ?? [])
       // Applications run without their monitoring.
       .filter((other) => other.groups.length > 0 && !isOwn(other) && (isMonitoring(subject) || !isMonitoring(other)));
     needs.set(subject, [...new Set([...others, ...(called.length > 0 ? resolvers(cluster) : [])])]);
@@ -106,7 +106,10 @@ const webhookServices = memo(
 );
 const CONTROLLER_NAME = /(^|[-/])(operator|controllers?|provisioner|autoscaler|controller-manager)$/;
 
-/** Only the API server calls it, or nobody. Where Services were not seen, its pods' ports stand in for them. */
+/**
+ * Whether no application calls the subject, as with a webhook or an operator. Where Services were not seen, the ports
+ * of its pods stand in for them.
+ */
 function hasNoClients({ service, groups, name }: Subject, cluster: Cluster): boolean {
   if (!service && isSeen(cluster.recording, 'services', name.namespace)) return true;
   const ports = service ? service.ports : groups.flatMap(({ spec }) => spec.ports ?? []);
@@ -153,7 +156,7 @@ const selections = memo((_: Cluster) => new Map<string, ReadonlySet<unknown>>())
 
 /** The names of the subjects that the chosen namespaces need. */
 export function neededByNamespaces(cluster: Cluster, { namespaces = [] }: Options): ReadonlySet<unknown> {
-  return cached(selections(cluster), namespaces.join(), () => {
+  return selections(cluster).getOrInsertComputed(namespaces.join(), () => {
     const isChosen = ({ namespace = '' }: { namespace?: string }) => namespaces.includes(namespace);
     const entries = entriesOf(cluster).filter(({ routes }) => routes.some(isChosen));
     const chosen = [

@@ -20,7 +20,7 @@ import {
 } from './cluster.ts';
 import { budgetsOf } from './failures/budgets.ts';
 import { KNOWN, type Known, SIDECAR_IMAGE, VOTING_PORT_NAME, VOTING_PORTS } from './known.ts';
-import { append, cached, sum } from './maps.ts';
+import { append, sum } from './maps.ts';
 import { HOSTNAME, labelOf, requirementsOf } from './scheduler/selectors.ts';
 
 export interface Sign {
@@ -89,7 +89,7 @@ const perNodeSigns = memo((cluster: Cluster) => {
   return new Map([...siblings.values()].filter(isSpread).flat());
 });
 
-/** What the annotation, the table or the pod itself says, without a look at its Services or siblings. */
+/** What the annotation, the table or the pod itself says, regardless of its Services and siblings. */
 export function ownSign(workload: Workload): Sign | undefined {
   const known = knownOf(workload);
   return (
@@ -108,7 +108,10 @@ export const isPerNode = memo(({ workload }: Group): boolean => ownSign(workload
 const ROLE_KEY = /(role|leader|primary|master|active)$/i;
 export const PRIMARY_VALUE = /^(primary|master|leader|active|true)$/i;
 
-/** The label that sets one member apart. A template gives all pods the same labels, so something moves it. */
+/**
+ * The label that marks the primary, such as `role: master`. A template gives all pods the same labels, so a label that
+ * differs is set by an operator.
+ */
 export function primaryLabel(groups: readonly Group[]): { key: string; primary: Group[] } | undefined {
   for (const key of new Set(
     groups.flatMap(({ spec }) => Object.keys(spec.labels).filter((one) => ROLE_KEY.test(one))),
@@ -140,7 +143,10 @@ const withArbiter = memo(
     ),
 );
 
-/** Workloads of one pod and one image that name one another, or that a client lists, each with one of its fellows. */
+/**
+ * Finds sets whose members each have their own workload, such as the Deployments zk-1, zk-2 and zk-3. They have one pod
+ * and the same image, and they name one another or a client lists them.
+ */
 const ensembles = memo((cluster: Cluster) => {
   const services = new Map(itemsOf(cluster.recording, 'services').map((one) => [keyOf(one), one]));
   const [behind, leaders] = [new Map<string, Workload[]>(), new Map<Workload, Workload>()];
@@ -148,7 +154,8 @@ const ensembles = memo((cluster: Cluster) => {
     const [group, other] = services.has(key) ? selectedBy(cluster, services.get(key) as RecordedService) : [];
     return group && !other && replicasOf(group.workload) === 1 ? [group.workload] : [];
   };
-  const named = (keys: readonly string[] = []) => keys.flatMap((key) => cached(behind, key, () => single(key)));
+  const named = (keys: readonly string[] = []) =>
+    keys.flatMap((key) => behind.getOrInsertComputed(key, () => single(key)));
   // One image can serve several roles, so the names may differ only in a number or a letter.
   const kindOf = (one: Workload) =>
     `${mainImage(specOf(one))} ${keyOf(one.name).replace(/\d+|-([a-z]|one|two|three)$/g, '')}`;
@@ -241,7 +248,7 @@ const setsByWorkload = memo((cluster: Cluster) => {
   const members = new Map<unknown, Workload[]>();
   for (const workload of workloadsOf(cluster)) {
     const key = setKey(workload);
-    if (key !== undefined) cached(members, key, () => []).push(workload);
+    if (key !== undefined) members.getOrInsertComputed(key, () => []).push(workload);
   }
   const sets = [...members.values()].filter((all) => sum(all.map(replicasOf)) > 1);
   return new Map(sets.flatMap((all) => [setOf(cluster, all)].flatMap((set) => all.map((one) => [one, set] as const))));

@@ -162,8 +162,8 @@ function isBackup({ name, images }: RecordedCronJob): boolean {
   return /etcd|velero|talos-backup/.test([name, ...images].join(' ')) && !/defrag|compact/.test(name);
 }
 
-/** `default`: the distribution takes snapshots unless told not to. */
-export function backupEvidence(cluster: Cluster): 'provider' | 'known' | 'tool' | 'default' | 'unseen' | 'none' {
+/** What is known about backups of etcd. `default`: the distribution takes snapshots unless told not to. */
+export function backupStatusOf(cluster: Cluster): 'provider' | 'known' | 'tool' | 'default' | 'unseen' | 'none' {
   const { recording, groups } = cluster;
   const { distribution, datastore, location } = layoutOf(cluster);
   if (distribution === 'managed') return 'provider';
@@ -189,7 +189,7 @@ export function backupEvidence(cluster: Cluster): 'provider' | 'known' | 'tool' 
 
 function backupRisks(cluster: Cluster): RiskDraft[] {
   const { recording } = cluster;
-  const evidence = backupEvidence(cluster);
+  const evidence = backupStatusOf(cluster);
   if (evidence === 'none') {
     const message = recording.evidence?.backup
       ? 'no backup is scheduled'

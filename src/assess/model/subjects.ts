@@ -9,7 +9,7 @@ import { FENCED, fenceDelay } from './fencing.ts';
 import { lostData } from './fixes/caution.ts';
 import { ADD_CAPACITY, nameOf, replicate, useService } from './fixes/remedies.ts';
 import type { Forecasts } from './forecasts.ts';
-import { append, cached } from './maps.ts';
+import { append } from './maps.ts';
 import { setVerdict } from './members.ts';
 import { chainsOf, dependentsOf, isResolver, pauseOf } from './needs.ts';
 import { volumesOf } from './scheduler/volumes.ts';
@@ -33,7 +33,7 @@ function routesTo(cluster: Cluster, subject: Subject): RouteName[] {
 
 /** The part of an impact that does not depend on the failure. */
 export function describe(cluster: Cluster, subject: Subject): Description {
-  return cached(descriptions(cluster), subject, () => {
+  return descriptions(cluster).getOrInsertComputed(subject, () => {
     const role = isResolver(subject) ? 'dns' : webhooksByService(cluster).has(subject) ? 'webhook' : undefined;
     const routes = role === 'dns' ? [] : routesTo(cluster, subject);
     const neededBy = dependentsOf(cluster, subject).map(({ name }) => name);
@@ -53,7 +53,10 @@ export function describe(cluster: Cluster, subject: Subject): Description {
 /** With these causes, another replica could not be scheduled either, or would only hide a deadlock. */
 const NEEDS_OWN_FIX = /^(insufficient-resources|taints|node-affinity|node-name|spread|webhook.*)$/;
 
-/** Lost data is said for every outcome, also if the pod returns only after a repair. */
+/**
+ * The verdict on a subject that stops. It names lost data, such as an emptyDir, whatever the outcome: also if the pod
+ * returns only after a repair.
+ */
 function outage(subject: Subject, forecasts: Forecasts): Verdict {
   const { group, forecast } = forecasts.best(subject);
   const [verdict, lost] = [stopped(subject, group, forecast, forecasts), lostData(group)];
@@ -141,8 +144,8 @@ function effectOn(cluster: Cluster, subject: Subject, verdict: Verdict): Effect 
   return { ...describe(cluster, subject), ...own, ...sign, ...((subject.isAuxiliary || pause) && { remedies: [] }) };
 }
 
-/** The effects that are reported. */
-export function judged(effects: ReadonlyMap<Subject, Effect>): Effect[] {
+/** Leaves out auxiliary subjects, such as a Service for metrics. */
+export function reportedEffects(effects: ReadonlyMap<Subject, Effect>): Effect[] {
   return [...effects].flatMap(([{ isAuxiliary }, effect]) => (isAuxiliary ? [] : effect));
 }
 

@@ -4,7 +4,7 @@ import { durationMs } from '../../spec/upstream/kinds.ts';
 import type { Duration, Findings } from '../findings.ts';
 import { type Cluster, type Group, memo, type Node } from './cluster.ts';
 import { type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './control-plane/layout.ts';
-import { append, cached } from './maps.ts';
+import { append } from './maps.ts';
 import { labelOf, OLD_REGION, OLD_ZONE, REGION, tolerationFor, UNREACHABLE, ZONE } from './scheduler/selectors.ts';
 
 /** A kubelet renews its lease at least this often, so its last heartbeat may be this old when the node fails. */
@@ -85,7 +85,7 @@ const isCounted = ({ labels }: Node): boolean => labelOf(labels, EXCLUDE_DISRUPT
 const zoneHealth = memo(({ nodes }: Cluster) => {
   const zones = new Map<string, { size: number; notReady: number }>();
   for (const node of [...nodes.values()].filter(isCounted)) {
-    const zone = cached(zones, zoneKey(node), () => ({ size: 0, notReady: 0 }));
+    const zone = zones.getOrInsertComputed(zoneKey(node), () => ({ size: 0, notReady: 0 }));
     zone.size++;
     if (!node.ready) zone.notReady++;
   }

@@ -31,8 +31,7 @@ export function Picture({ report, scenarios }: { report: Findings; scenarios: re
     for (const name of scenario.names) links.set(`node ${name}`, link);
     for (const name of scenario.zones ?? []) links.set(`zone ${name}`, link);
   }
-  const zones = new Map<string | undefined, NodeSummary[]>();
-  for (const node of report.nodes) zones.set(node.zone, [...(zones.get(node.zone) ?? []), node]);
+  const zones = Map.groupBy(report.nodes, ({ zone }) => zone);
   const isDense = report.nodes.length > MAX_TILES;
   return (
     <figure class={isDense ? 'zones dense' : 'zones'}>

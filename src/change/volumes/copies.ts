@@ -126,10 +126,10 @@ export async function surveyCopies(ctx: Context, fleet: Fleet, options: SurveyOp
   };
 }
 
-/** For `unreachable`. */
+/** The machines that the observation did not reach, for the option `unreachable`. */
 export function unreachableMachines({ machines }: Pick<Observation, 'machines'>): readonly string[] {
   return Object.values(machines).flatMap(({ name, facts }) => (facts === undefined ? name : []));
 }
 
-/** A move that is in progress, or was interrupted, has made it. It never expires. */
+/** Whether the copy belongs to a move that is in progress or was interrupted. Such a copy never expires. */
 export const isOfMove = ({ state }: Copy): boolean => state === 'aside' || state === 'partial';

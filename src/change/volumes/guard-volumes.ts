@@ -26,7 +26,7 @@ export const guardVolumes: Phase = {
   needs: 'cluster',
   needsRunningCluster: true,
   plan: (spec, observed) => {
-    // It has no volumes yet, and its first API server may start only after a later phase has corrected it.
+    // A cluster that has not formed has no volumes, and its first API server may start only after a later phase.
     if (observed.kube === undefined && !clusterView(spec, observed).hasFormed) return [];
     const joining = spec.machines.filter(isNode).filter(({ name }) => {
       const { state, facts } = observed.machines[name] ?? {};
@@ -100,9 +100,9 @@ async function recoverRestored(
   observed: Observation,
 ): Promise<readonly AffectedVolume[]> {
   const running = tools.fleet.spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts);
-  // First of all, because the kubelets start the restored pods.
+  // Missing directories are blocked first, because the kubelets are already starting the restored pods.
   const missing = await findLost(ctx, tools, observed, running, 'block');
-  // These are the moves at the time of the backup.
+  // The restored API lists the moves from the time of the backup. The disks may have changed since.
   for (const move of await readMoves(await tools.kube(ctx))) await forgetMove(ctx, tools, move);
   const recovery = await recoverVolumes(ctx, tools, { unreachable: unreachableMachines(observed) });
   reportRecovery(ctx, recovery);

@@ -77,7 +77,7 @@ function isUnmounting(pod: V1Pod): boolean {
   return !stays(pod) && (pod.metadata?.deletionGracePeriodSeconds ?? 0) > 0;
 }
 
-/** If not, heldVolumes needs no PersistentVolumes. */
+/** Whether the node may still have the volume of a claim. If not, heldVolumes needs no PersistentVolumes. */
 export function mayHoldClaims({ node, pods, attachments, staged }: NodeStorage): boolean {
   const hasClaim = (pod: V1Pod) => pod.spec?.volumes?.some((source) => claimIn(pod, source));
   const signs = attachments.length + staged.length + (node.status?.volumesInUse?.length ?? 0);

@@ -9,7 +9,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { localPath } from '../../node/addons/local-path/local-path.ts';
 import { type Copy, isOfMove, type MachineProblem, surveyCopies } from './copies.ts';
 import { readPossiblePaths } from './move/target-disk.ts';
-import { judgeCopies, namesVolume, type Verdict } from './newest.ts';
+import { findNewestCopy, namesVolume, type Verdict } from './newest.ts';
 
 export interface Located {
   readonly volume: ClaimedVolume;
@@ -60,7 +60,7 @@ export async function locateVolumes(
       );
     const pinnedTo = fleet.spec.machines.find(({ name }) => isOn(volume, name))?.name;
     const copies = distinct([...named, ...byPath.map((one) => ({ ...one, volume: volume.name }))], pinnedTo);
-    return { volume, copies, verdict: judgeCopies(volume, copies, problems), pinnedTo };
+    return { volume, copies, verdict: findNewestCopy(volume, copies, problems), pinnedTo };
   };
 
   const others = [...byName].flatMap(([name, copies]) =>
@@ -79,7 +79,7 @@ function distinct(copies: readonly Copy[], pinnedTo: string | undefined): readon
 
 function describedBy(name: string, copies: readonly Copy[]): ClaimedVolume {
   const { claim = name, path } = copies.find(({ state }) => state !== 'partial') ?? {};
-  // Its type is unknown, so the kubelet may have created a directory for it.
+  // The volume's hostPath type is unknown, so the kubelet may have created an empty directory for it.
   return { name, claim, path, size: 'unknown size', pins: [], isCreatedIfMissing: true, createdMs: 0 };
 }
 

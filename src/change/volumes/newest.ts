@@ -23,7 +23,7 @@ export function namesVolume(path: string, name: string): boolean {
 }
 
 /** `copies`: all of this volume. `unseen`: the nodes that did not respond. Pure. */
-export function judgeCopies(
+export function findNewestCopy(
   volume: Pick<ClaimedVolume, 'name' | 'isCreatedIfMissing'>,
   copies: readonly Copy[],
   unseen: readonly MachineProblem[],
@@ -36,7 +36,7 @@ export function judgeCopies(
   const live = current.filter(
     ({ state, path }) => state === 'live' && (kept.length === 0 || namesVolume(path, volume.name)),
   );
-  // The kubelet may have created the live one, in the place of the data.
+  // The live copy may be an empty directory that the kubelet has created while the data was kept or set aside.
   const displaced =
     volume.isCreatedIfMissing && live.some(({ access }) => access === KUBELET_ACCESS)
       ? [...kept, ...aside].filter(({ access }) => access !== KUBELET_ACCESS)
@@ -83,7 +83,7 @@ export function obstacleOf(verdict: Exclude<Verdict, { kind: 'found' | 'gone' }>
   };
 }
 
-/** To the same disk, and a name that is no volume's. */
+/** The command that renames a copy on its own disk, so that quorate no longer takes it for a volume. */
 function moveAway(copy: Copy): string {
   return onNode(copy, 'mv', '-T', copy.directory, join(copy.path, '..', `unwanted-${copy.state}-${copy.volume}`));
 }

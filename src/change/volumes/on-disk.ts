@@ -9,7 +9,7 @@ async function entries(directory: string): Promise<readonly string[]> {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return [];
     throw error;
   });
-  // A file holds the place of a volume that is lost, or has moved.
+  // A lost or moved volume has a placeholder file instead of a directory.
   return found.filter((one) => !one.isFile() || one.name === MOVED_MARK_NAME).map(({ name }) => name);
 }
 
@@ -22,7 +22,10 @@ export interface VolumeOnDisk {
   readonly isKept: boolean;
 }
 
-/** Empty for a host over SSH. What a moved volume has left behind outlives the disk, so it is omitted. */
+/**
+ * Empty for a host over SSH. The old copy of a volume that has moved, say from w1 to w2, is left out: deleting the disk
+ * of w1 loses none of that data.
+ */
 export async function volumesOnDisk({ provider, spec }: Fleet, name: string): Promise<readonly VolumeOnDisk[]> {
   const disk = provider?.filesOf?.(spec, name);
   if (disk === undefined) return [];

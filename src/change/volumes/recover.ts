@@ -60,7 +60,8 @@ export async function recoverVolumes(
     const machine = located.home?.machine;
     if (outcome) outcomes.push({ claim, volume, machine, ...outcome, text: `claim ${claim} ${outcome.text}` });
   };
-  // A volume follows another only while that one's leftovers exist.
+  // Volumes that a move has only set aside come first. They follow their pod's other volumes to the target, and only
+  // the leftovers of those volumes show that target.
   const rank = (one: Located) => Number(newestOf(one)?.state !== 'aside');
   for (const one of volumes.toSorted((a, b) => rank(a) - rank(b))) await attempt(one, recover);
   for (const one of others.filter(({ volume }) => only(volume.name))) await attempt(one, clearUnclaimed);
@@ -135,7 +136,7 @@ async function clearUnclaimed(ctx: Context, { fleet }: Tools, located: Located):
   return (await clearLeftovers(ctx, fleet, { ...located, home: newestOf(located) })) ? CLEARED : undefined;
 }
 
-/** For commands whose result is about something else. */
+/** Reports a recovery as notes and warnings, for a command such as `restore` that has its own result. */
 export function reportRecovery(ctx: Context, { volumes }: Recovery): void {
   for (const { result, text } of volumes)
     if (result === 'recovered' || result === 'cleared') ctx.emit('note', { text });

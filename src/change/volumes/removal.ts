@@ -15,7 +15,7 @@ import type { Toolbox } from '../plan/toolbox.ts';
 import { incompletePlan } from '../plan/warnings.ts';
 import { surveyCopies } from './copies.ts';
 import { keptOf } from './kept.ts';
-import { judgeCopies } from './newest.ts';
+import { findNewestCopy } from './newest.ts';
 
 /** An API server that is down takes half a minute to time out. */
 const API_DEADLINE_MS = 8_000;
@@ -110,7 +110,7 @@ export async function findDirectories(
 ): Promise<{ readonly volumes: readonly PlacedVolume[]; readonly unseen: readonly string[] }> {
   const { copies, problems } = await surveyCopies(ctx, fleet, { machines: names, countsBytes: true });
   const newest = [...Map.groupBy(copies, ({ volume }) => volume)].flatMap(([name, own]) => {
-    const verdict = judgeCopies({ name, isCreatedIfMissing: false }, own, []);
+    const verdict = findNewestCopy({ name, isCreatedIfMissing: false }, own, []);
     if (verdict.kind === 'found') return verdict.newest;
     return verdict.kind === 'disputed' ? verdict.rivals : [];
   });

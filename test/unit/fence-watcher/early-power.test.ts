@@ -20,7 +20,7 @@ it('takes an early "off" from its time until the device says otherwise', async (
   const { early, read } = silentNode(async () => 'off');
   expect((await read({ unreachableMs: 9_000 })).isSeenOff).toBeUndefined();
   expect((await read({ unreachableMs: 10_000 })).isSeenOff).toBe(true);
-  early.needsWholeWait('cp1');
+  early.requireWholeWait('cp1');
   expect((await read({ unreachableMs: 12_000 })).isSeenOff).toBe(false);
 });
 
@@ -42,7 +42,7 @@ it('asks about a late node every 3 s, and not while others are late', async () =
 it('gives a late node one attempt in an outage, and still the shorter wait', async () => {
   const { early, read } = silentNode(async () => 'off');
   expect((await read({ lateness: 'first' })).isOffWhileLate).toBe(true);
-  early.needsTimers('cp1');
+  early.requireUnreachable('cp1');
   expect((await read({ lateness: 'alone' }, 9_000)).isOffWhileLate).toBe(false);
   expect((await read({ unreachableMs: 10_000 })).isSeenOff).toBe(true);
   early.keepOnly([]);

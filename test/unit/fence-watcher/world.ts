@@ -15,9 +15,9 @@ import { silentContext } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import {
   decide,
-  type Evidence,
   isAction,
   isDownOnPurpose,
+  type ProbeResults,
   type Situation,
   type WatchedNode,
 } from '../../../src/fence-watcher/decide.ts';
@@ -317,7 +317,7 @@ export class World {
     };
   }
 
-  async #evidence(box: Box, isBrief = false): Promise<Evidence & Responding> {
+  async #evidence(box: Box, isBrief = false): Promise<ProbeResults & Responding> {
     const voters = this.boxes.filter(({ isWorker }) => !isWorker).map(({ name, votes }) => ({ name, up: votes }));
     return {
       ...(await firstResponding(ctx, this.trusted(box).slice(0, isBrief ? 1 : undefined))),
@@ -332,7 +332,7 @@ export class World {
   }
 }
 
-function vitalsOf({ answers, acceptsLogins, boots, uptimeMs, isBusy }: Box): Evidence['vitals'] {
+function vitalsOf({ answers, acceptsLogins, boots, uptimeMs, isBusy }: Box): ProbeResults['vitals'] {
   if (!answers || !acceptsLogins) return undefined;
   return { bootId: `boot-${boots}`, uptimeMs, overload: isBusy ? 'a load of 90' : undefined };
 }

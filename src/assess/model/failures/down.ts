@@ -31,7 +31,10 @@ export function whyDown({ name, set, serving, groups, needsPrimary, isAuxiliary 
   return set && needsPrimary && servingPods(set.primary).length === 0 ? 'has no ready primary' : undefined;
 }
 
-/** Backends such as ALB's actions are no Services, so one that exists is enough. A selector without pods is none. */
+/**
+ * Why a route leads nowhere. One working backend is enough, because others, such as ALB's actions, need not be
+ * Services. A Service whose selector finds no pod does not count as working.
+ */
 export function whyUnbacked(cluster: Cluster, { kind, backends, missing }: Entry): string | undefined {
   const isEmpty = ({ groups, service }: Subject) =>
     groups.length === 0 &&

@@ -6,7 +6,7 @@ import { advice, allowOneEviction, nameOf, repair, replicate } from '../fixes/re
 import { Forecasts } from '../forecasts.ts';
 import { append, sum } from '../maps.ts';
 import { isPerNode, isReleasedByOperator } from '../patterns.ts';
-import { clusterEffects, judged, subjectEffects } from '../subjects.ts';
+import { clusterEffects, reportedEffects, subjectEffects } from '../subjects.ts';
 import { type Budget, budgetsOf, refuses } from './budgets.ts';
 import { type Result, unseenPods } from './loss.ts';
 
@@ -113,7 +113,7 @@ export function simulateDrain(cluster: Cluster, node: Node): Result {
   const effects = [
     ...refusals.values(),
     ...[...budgeted].flatMap(([budget, pods]) => stall(budget, pods, forecasts) ?? []),
-    ...judged(subjectEffects(cluster, forecasts)),
+    ...reportedEffects(subjectEffects(cluster, forecasts)),
     ...clusterEffects(forecasts),
     ...(isBlind ? [unseen('the PodDisruptionBudgets were not seen, and one may block the drain')] : []),
     ...unseenPods(cluster),

@@ -7,7 +7,7 @@ import { nodePools, spotNodes } from '../cloud.ts';
 import { type Cluster, isSeen, keyOf } from '../cluster.ts';
 import type { Lost } from '../control-plane/control-plane.ts';
 import { type Effect, idsOf, isOutage, severity, worst } from '../effects.ts';
-import { byRank, cached, compareText } from '../maps.ts';
+import { byRank, compareText } from '../maps.ts';
 import { neededByNamespaces } from '../needs.ts';
 import { simulateColdStart } from './cold-start.ts';
 import { simulateDrain } from './drain.ts';
@@ -133,7 +133,7 @@ export function grouped(scenarios: readonly Scenario[]): Scenario[] {
       scenario.api,
       scenario.impacts.map(({ routes: _, neededBy: _by, ...impact }) => impact),
     ]);
-    const group = cached(groups, key, () => ({ ...scenario, names: [] }));
+    const group = groups.getOrInsertComputed(key, () => ({ ...scenario, names: [] }));
     for (const name of names) group.names.push(name);
   }
   const rank = ({ kind, outcome, api, impacts }: Scenario) => {

@@ -8,7 +8,7 @@ import { awaitsFence, fenceDelay } from '../fencing.ts';
 import { ADD_NODES } from '../fixes/remedies.ts';
 import { Forecasts } from '../forecasts.ts';
 import { isPerNode } from '../patterns.ts';
-import { clusterEffects, judged, subjectEffects } from '../subjects.ts';
+import { clusterEffects, reportedEffects, subjectEffects } from '../subjects.ts';
 import { taintDelays, tolerationSeconds } from '../timing.ts';
 
 export interface Result {
@@ -55,6 +55,6 @@ export function simulateLoss(cluster: Cluster, lost: Lost): LossResult {
   }
   return {
     ...result,
-    effects: [...effects, ...judged(bySubject), ...clusterEffects(forecasts), ...unseenPods(cluster)],
+    effects: [...effects, ...reportedEffects(bySubject), ...clusterEffects(forecasts), ...unseenPods(cluster)],
   };
 }

@@ -70,7 +70,10 @@ const WORKER_ROLE = /\b(worker|executor|agent|taskmanager|slave|follower|runner)
 const roleOf = ({ workload, spec: { labels } }: Group): string =>
   `${workload.name.name} ${labels['app.kubernetes.io/component'] ?? labels.component ?? labels.role ?? ''}`;
 
-/** Another role of the same image. A web server only shares a queue with its workers. */
+/**
+ * The workers that run the same image as this group, as Celery's do for its scheduler. Undefined for a web server,
+ * which only shares a queue with its workers.
+ */
 function workersOf(group: Group): Group | undefined {
   const { cluster, spec, workload } = group;
   const [role, image] = [roleOf(group), mainImage(spec)];

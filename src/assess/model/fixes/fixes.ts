@@ -5,7 +5,7 @@ import { buildModel } from '../build.ts';
 import { type Cluster, type Group, itemsOf, keyOf, type Node, replicasOf, type Workload } from '../cluster.ts';
 import { type Edit, type Effect, idsOf, isOutage, isReached, type Remedy, type RiskDraft, stops } from '../effects.ts';
 import { counted, type Simulated, type Simulation, simulate } from '../failures/failures.ts';
-import { add, cached, compareText } from '../maps.ts';
+import { add, compareText } from '../maps.ts';
 import { domainOf, fits, freeResources, NO_PREEMPTION, plainShape, poolOf } from '../scheduler/pools.ts';
 import { Rules } from '../scheduler/rules.ts';
 
@@ -20,7 +20,10 @@ interface Ranked {
   score: number;
 }
 
-/** The fixes of the rows, in the order of the first screen. A critical risk waits only for the first of them. */
+/**
+ * The IDs of fixes, in the order of the rows on the report's first screen. The fixes of critical risks come right after
+ * those of the first row.
+ */
 function screenOrder(
   applications: readonly Application[],
   results: readonly Simulated[],
@@ -44,13 +47,14 @@ function screenOrder(
 
 function rank(results: readonly Simulated[], risks: readonly RiskDraft[], order: readonly string[]): Ranked[] {
   const all = new Map<string, Ranked>();
-  const entry = (remedy: Remedy) => cached(all, remedy.id, () => ({ remedy, against: new Map(), score: 0 }));
+  const entry = (remedy: Remedy) =>
+    all.getOrInsertComputed(remedy.id, () => ({ remedy, against: new Map(), score: 0 }));
   for (const result of results) {
     for (const effect of result.effects) {
       for (const ranked of new Set(effect.remedies.map(entry))) {
         if (effect.accepted !== undefined) continue;
         ranked.score += isOutage(effect) ? 3 : effect.blocksDrain ? 1 : 0.1;
-        cached(ranked.against, result, () => []).push(effect);
+        ranked.against.getOrInsertComputed(result, () => []).push(effect);
       }
     }
   }
@@ -75,7 +79,7 @@ function rollOut(
   const rules = new Rules({ cluster, kind: 'drain', nodes: homes, evicted: new Set(old) })
     .of(group)
     .filter(({ kind }) => kind !== 'spread');
-  const free = (node: Node) => cached(taken, node, () => new Map(freeResources(node, NO_PREEMPTION)));
+  const free = (node: Node) => taken.getOrInsertComputed(node, () => new Map(freeResources(node, NO_PREEMPTION)));
   const take = (node: Node, sign: number) => {
     for (const [resource, amount] of shape.requests) add(free(node), resource, -sign * amount);
   };
@@ -158,7 +162,7 @@ function passing(cluster: Cluster, best: readonly Ranked[], moved: Rollouts, opt
   const fixed = buildModel(recording);
   const results = new Map<string, Simulated>();
   const again = ({ kind, loss }: Simulation) =>
-    cached(results, JSON.stringify([kind, loss]), () => simulate(fixed, { kind, loss }, options));
+    results.getOrInsertComputed(JSON.stringify([kind, loss]), () => simulate(fixed, { kind, loss }, options));
   const passes = ({ remedy, against }: Ranked): boolean => {
     const edit = remedy.edit as Edit;
     const mustServe = 'workload' in edit && edit.spreadOver !== undefined;

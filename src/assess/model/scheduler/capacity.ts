@@ -1,6 +1,6 @@
 // Whether pods that are rescheduled at the same time can use up the resources that another pod needs.
 import type { Group, Node } from '../cluster.ts';
-import { add, cached } from '../maps.ts';
+import { add } from '../maps.ts';
 import { type Amounts, fits, freeResources, type Pool, plainShape, poolOf, type Shape } from './pools.ts';
 
 /** The combined requests of the pods that may be scheduled into a pool. */
@@ -28,7 +28,8 @@ export class Competitors {
 
   constructor(pods: ReadonlyMap<Group, number>) {
     this.pods = pods;
-    for (const [group, count] of pods) cached(this.byPool, poolOf(group), () => new Map()).set(group, count);
+    for (const [group, count] of pods)
+      this.byPool.getOrInsertComputed(poolOf(group), () => new Map()).set(group, count);
   }
 
   /** Whether the pod still fits after all competitors that can use the node. For `own`, see `Claim`. */
@@ -50,8 +51,8 @@ export class Competitors {
 
   /** Covers only the resources that the pod requests: the scheduler checks no others. */
   demand(pool: Pool, { requests, level }: Shape): Demand {
-    const known = cached(this.demands, pool, () => new Map<string, Demand>());
-    return cached(known, `${level} ${[...requests.keys()]}`, () => {
+    const known = this.demands.getOrInsertComputed(pool, () => new Map<string, Demand>());
+    return known.getOrInsertComputed(`${level} ${[...requests.keys()]}`, () => {
       const free = pool.free(level).total;
       const share = new Map([...requests.keys()].map((resource) => [resource, 1 / (free.get(resource) || 1)]));
       const demand = {

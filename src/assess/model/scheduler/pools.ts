@@ -1,7 +1,7 @@
 // The nodes that pass a pod's node affinity, taint and volume filters, and their free resources.
 import type { NodeSelectorTerm, Resources } from '../../recording.ts';
 import { type Cluster, type Group, memo, type Node } from '../cluster.ts';
-import { add, append, cached } from '../maps.ts';
+import { add, append } from '../maps.ts';
 import { LabelIndex, labelOf, meetsTerms, requirementsOf, tolerates } from './selectors.ts';
 import { volumesOf } from './volumes.ts';
 
@@ -31,7 +31,7 @@ const shapes = memo((_: Cluster) => new Map<string, Shape>());
 
 export const plainShape = memo(({ cluster, spec }: Group): Shape => {
   const shape = shapeOf(spec.requests);
-  return cached(shapes(cluster), shape.id, () => shape);
+  return shapes(cluster).getOrInsertComputed(shape.id, () => shape);
 });
 
 /** The group's priority as a victim of preemption. A static pod keeps running when its mirror pod is deleted. */
@@ -85,12 +85,12 @@ export class Pool {
 
   overlaps(other: Pool): boolean {
     if (other.nodes.length < this.nodes.length) return other.overlaps(this);
-    return cached(this.overlapping, other, () => this.nodes.some((node) => other.has(node)));
+    return this.overlapping.getOrInsertComputed(other, () => this.nodes.some((node) => other.has(node)));
   }
 
   /** By the domains of a topology key. Nodes without that label are under `undefined`. */
   split(key: string): ReadonlyMap<string | undefined, Pool> {
-    return cached(this.splits, key, () => {
+    return this.splits.getOrInsertComputed(key, () => {
       const lists = new Map<string | undefined, Node[]>();
       for (const node of this.nodes) append(lists, domainOf(node, key), node);
       return new Map([...lists].map(([domain, nodes]) => [domain, new Pool(nodes)]));
@@ -99,7 +99,7 @@ export class Pool {
 
   only(key: string, domains: readonly (string | undefined)[]): Pool {
     if (domains.length === this.split(key).size) return this;
-    return cached(this.subsets, JSON.stringify([key, domains]), () => {
+    return this.subsets.getOrInsertComputed(JSON.stringify([key, domains]), () => {
       const nodes = this.nodes.filter((node) => domains.includes(domainOf(node, key)));
       return new Pool(nodes);
     });
@@ -115,7 +115,7 @@ export class Pool {
   }
 
   free(level: number): Summary {
-    return cached(this.summaries, level, () => {
+    return this.summaries.getOrInsertComputed(level, () => {
       const all = this.nodes.map((node) => freeResources(node, level));
       const [total, least, most] = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()];
       for (const resource of new Set(all.flatMap((free) => [...free.keys()]))) {
@@ -133,7 +133,7 @@ export class Pool {
   /** The nodes whose free resources fit one such pod. The search is lazy and cached. */
   *fitting(shape: Shape): Generator<Node> {
     if (!fits(this.free(shape.level).most, shape)) return;
-    const search = cached(this.searches, shape.id, () => ({ found: [], next: 0 }));
+    const search = this.searches.getOrInsertComputed(shape.id, () => ({ found: [], next: 0 }));
     for (let index = 0; ; index++) {
       while (index === search.found.length) {
         const node = this.nodes[search.next++];
@@ -163,7 +163,7 @@ export function poolWhere(
   test: (node: Node) => boolean,
 ): Pool {
   const { labels, pools } = nodeIndex(cluster);
-  return cached(pools, JSON.stringify([affinity, id]), () => {
+  return pools.getOrInsertComputed(JSON.stringify([affinity, id]), () => {
     const certain = affinity.flatMap((terms) => (terms.length === 1 ? (terms[0]?.matchExpressions ?? []) : []));
     const nodes = labels
       .select(certain)

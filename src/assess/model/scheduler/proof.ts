@@ -3,7 +3,7 @@
 
 import type { Group, Node } from '../cluster.ts';
 import type { Disruption } from '../failures/disruption.ts';
-import { cached, common, sum } from '../maps.ts';
+import { common, sum } from '../maps.ts';
 import { type Competitors, spareNodes, without } from './capacity.ts';
 import { domainOf, Pool, poolOf, type Shape, shapeOf } from './pools.ts';
 import type { Rule } from './rules.ts';
@@ -44,7 +44,7 @@ export class Survivors {
   /** The pool without the lost nodes. A few lost nodes stay in it: a copy for each node failure would be quadratic. */
   of(pool: Pool): Pool {
     if (this.lost.size <= FEW) return pool;
-    return cached(this.pools, pool, () => {
+    return this.pools.getOrInsertComputed(pool, () => {
       const nodes = pool.nodes.filter((node) => !this.lost.has(node));
       return nodes.length === pool.nodes.length ? pool : new Pool(nodes);
     });
@@ -134,10 +134,10 @@ export class Prover {
       !wide && kind !== 'affinity' && !pool.split(key).has(undefined);
     // After the loss of a zone, a search through all nodes for each pod would take quadratic time.
     if (isShared && rules.every(closesSingleNodes)) {
-      const byPool = cached(this.shared, home, () => new Map<Pool, Map<string, number>>());
-      const known = cached(byPool, pool, () => new Map<string, number>());
+      const byPool = this.shared.getOrInsertComputed(home, () => new Map<Pool, Map<string, number>>());
+      const known = byPool.getOrInsertComputed(pool, () => new Map<string, number>());
       const holds = (one: Shape) =>
-        cached(known, one.id, () => spareNodes(pool.fitting(one), one, demand, SHARED_SPARE)) >= closed;
+        known.getOrInsertComputed(one.id, () => spareNodes(pool.fitting(one), one, demand, SHARED_SPARE)) >= closed;
       if (holds(rounded(shape, 0, Math.ceil))) return true;
       return holds(rounded(shape, 0, Math.floor)) && holds(rounded(shape, 2, Math.ceil));
     }

@@ -11,7 +11,7 @@ import {
   selectGroups,
 } from '../cluster.ts';
 import { type Disruption, taintsOf } from '../failures/disruption.ts';
-import { add, append, cached, common } from '../maps.ts';
+import { add, append, common } from '../maps.ts';
 import { domainOf, EACH_NODE, nodeAffinityOf, type Pool, poolWhere, victimPriority } from './pools.ts';
 import { meets, ownValues, requirementsOf, tolerates } from './selectors.ts';
 
@@ -111,11 +111,12 @@ const indexOf = memo((cluster: Cluster) => {
   for (const group of cluster.groups) {
     for (const port of group.spec.hostPorts ?? []) append(ports, portId(port), { group, port });
     for (const term of (group.spec.podAntiAffinity ?? []).map((one) => termOf(group, one)))
-      cached(terms, JSON.stringify(term), () => ({ term, holders: [] })).holders.push(group);
+      terms.getOrInsertComputed(JSON.stringify(term), () => ({ term, holders: [] })).holders.push(group);
   }
   // Anti-affinity is symmetric: a pod also avoids the pods whose terms select it.
   const repelled = new Map<Group, Set<CountedPods>>();
-  const repel = (group: Group, counted: CountedPods) => cached(repelled, group, () => new Set()).add(counted);
+  const repel = (group: Group, counted: CountedPods) =>
+    repelled.getOrInsertComputed(group, () => new Set()).add(counted);
   for (const { term, holders } of terms.values()) {
     const targets = countPods(term.key, matching(cluster, term));
     const isMutual = new Set(holders).size === targets.groups.size && holders.every((one) => targets.groups.has(one));
@@ -129,7 +130,7 @@ const indexOf = memo((cluster: Cluster) => {
 
 function portConstraint({ cluster }: Group, port: HostPort): Constraint {
   const { ports, countedBy } = indexOf(cluster);
-  const counted = cached(countedBy, `port ${portId(port)} ${port.hostIP}`, () => {
+  const counted = countedBy.getOrInsertComputed(`port ${portId(port)} ${port.hostIP}`, () => {
     const users = (ports.get(portId(port)) ?? []).filter(
       (other) => isAnyAddress(port) || isAnyAddress(other.port) || other.port.hostIP === port.hostIP,
     );
@@ -145,13 +146,16 @@ function portConstraint({ cluster }: Group, port: HostPort): Constraint {
 function affinityConstraints(group: Group): Constraint[] {
   const terms = (group.spec.podAffinity ?? []).map((term) => termOf(group, term));
   return terms.map(({ key }) => {
-    const counted = cached(indexOf(group.cluster).countedBy, JSON.stringify(['affinity', key, terms]), () => {
-      const sets = terms.map((term) => new Set(matching(group.cluster, term)));
-      return countPods(
-        key,
-        sets.reduce((a, b) => new Set(common(a, b))),
-      );
-    });
+    const counted = indexOf(group.cluster).countedBy.getOrInsertComputed(
+      JSON.stringify(['affinity', key, terms]),
+      () => {
+        const sets = terms.map((term) => new Set(matching(group.cluster, term)));
+        return countPods(
+          key,
+          sets.reduce((a, b) => new Set(common(a, b))),
+        );
+      },
+    );
     return { kind: 'affinity', counted };
   });
 }
@@ -176,8 +180,8 @@ function spreadConstraint(group: Group, spread: SpreadConstraint): Constraint {
   );
   const by = labelSelector ? [...requirementsOf(labelSelector), ...ownValues(spec.labels, 'In', matchLabelKeys)] : [];
   const { countedBy, ids } = indexOf(cluster);
-  const id = JSON.stringify([topologyKey, spec.namespace, by, cached(ids, eligible, () => ids.size)]);
-  const counted = cached(countedBy, id, () => {
+  const id = JSON.stringify([topologyKey, spec.namespace, by, ids.getOrInsertComputed(eligible, () => ids.size)]);
+  const counted = countedBy.getOrInsertComputed(id, () => {
     // The scheduler counts no pod for an empty selector.
     const groups = by.length === 0 ? [] : selectGroups(cluster, spec.namespace, by);
     return countPods(topologyKey, groups, (pod, node) => !pod.recorded.terminating && eligible.has(node));
@@ -205,7 +209,7 @@ export function selectsUnseenNamespaces({ cluster, spec }: Group): boolean {
 const wideKeys = memo((_: Cluster) => new Map<string, boolean>());
 
 function isWide(cluster: Cluster, key: string): boolean {
-  return cached(wideKeys(cluster), key, () => {
+  return wideKeys(cluster).getOrInsertComputed(key, () => {
     const domains = [...cluster.nodes.values()].flatMap((node) => domainOf(node, key) ?? []);
     return new Set(domains).size < domains.length;
   });
@@ -261,8 +265,8 @@ export class Rules {
 
   /** The domains in which no node is eligible any more. */
   private vanishedFrom(eligible: Pool, key: string): ReadonlySet<string> {
-    const byKey = cached(this.vanished, eligible, () => new Map<string, Set<string>>());
-    return cached(byKey, key, () => {
+    const byKey = this.vanished.getOrInsertComputed(eligible, () => new Map<string, Set<string>>());
+    return byKey.getOrInsertComputed(key, () => {
       const lost = new Map<string, number>();
       for (const node of this.disruption.nodes) if (eligible.has(node)) add(lost, domainOf(node, key) ?? '');
       const domains = eligible.split(key);

@@ -1,4 +1,4 @@
-// The two ends of a move that has begun: forward once its last copy is verified, and back until then.
+// Ends a move that has begun. It is finished if its last copy is verified, and rolled back otherwise.
 import { unlessMissing } from '../../../cluster/kube/client.ts';
 import { deletePod, hasEnded, podName } from '../../../cluster/pods/pods.ts';
 import type { Context } from '../../../core/context.ts';
@@ -13,7 +13,7 @@ import { rebind, stateOf } from './rebind.ts';
 import { claimsText, hasLostTarget, type Move, type MovingVolume, readMoves, removeMove } from './record.ts';
 import { usesVolumes } from './users.ts';
 
-/** The scheduler tries a pod that nothing has woken again after five minutes. */
+/** The scheduler retries an unschedulable pod after five minutes, unless an event makes it retry earlier. */
 const SCHEDULED_MS = 360_000;
 
 type Tools = Pick<Toolbox, 'fleet' | 'kube'>;
@@ -44,7 +44,7 @@ export async function switchVolumes(ctx: Context, tools: Tools, move: Move): Pro
   for (const replacement of move.replacements ?? []) await rebind(ctx, tools, replacement);
 }
 
-/** A restore may lose the record, and must still know that the source is older. */
+/** Marks the source's copy as older on its disk, because a restore of etcd may lose the record of the move. */
 async function markSource(ctx: Context, { fleet }: Tools, move: Move): Promise<void> {
   for (const volume of move.volumes) await onSite(ctx, sourceOf(fleet, move, volume), 'mark', move.target);
 }

@@ -1,4 +1,5 @@
-// The record of a move goes back in time with the API, and people go on without it. So the disks decide.
+// Finds records of moves that no longer match the disks, and trusts the disks. For example, a restore brings back the
+// record of a move that has since finished.
 import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts';
 import type { ClaimedVolume } from '../../../cluster/volumes/volumes.ts';
 import type { Context } from '../../../core/context.ts';

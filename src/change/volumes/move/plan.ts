@@ -90,7 +90,7 @@ export async function planMoves(
   };
   const stuck = new Map<SourcedGroup, string>();
   let due = [...groups.filter(hasBegun), ...groups.filter((one) => !hasBegun(one))];
-  // A pod with an affinity to another finds its node once that one has.
+  // A pod with an affinity to another pod gets its target only after that other pod has one.
   for (let before = -1; due.length > 0 && moves.length > before; due = [...stuck.keys()]) {
     before = moves.length;
     stuck.clear();
@@ -134,7 +134,7 @@ export async function movableOn(
   return movable.sort((a, b) => a.claim.localeCompare(b.claim));
 }
 
-/** Their resources are unknown until they have joined. The run plans again. */
+/** Adds the machines that have yet to join as nodes of unlimited size. The run plans again once they have joined. */
 function withJoining(recording: Recording, { spec }: Fleet, joining: readonly string[] = []): Recording {
   const nodes = itemsOf(recording, 'nodes').filter(({ name }) => !joining.includes(name));
   const resources = itemsOf(recording, 'nodes').flatMap(({ allocatable }) => Object.keys(allocatable));
@@ -149,7 +149,10 @@ function withJoining(recording: Recording, { spec }: Fleet, joining: readonly st
   return withItems(recording, 'nodes', [...nodes, ...added]);
 }
 
-/** A machine or a webhook that says no is a reason. An API that does not respond is none. */
+/**
+ * Turns the refusal of a machine or a webhook into the reason why a volume cannot move. API_UNREACHABLE is thrown
+ * again, because an outage of the API says nothing about the volume.
+ */
 function reasonOf(ctx: Context, error: unknown): string {
   throwIfAborted(ctx);
   if (hasCode(error, 'API_UNREACHABLE')) throw error;

@@ -21,7 +21,10 @@ import { usesVolumes } from './users.ts';
 /** The programs have the names of their packages. */
 const PROGRAMS = ['rsync', 'socat'];
 const CATCH_UPS = 5;
-/** Another round is worth it while the last one was this long, and took at most this share of the one before. */
+/**
+ * Copying goes on while the last round took at least SHORT_ROUND_MS, and at most SHRINKING times as long as the round
+ * before it.
+ */
 const SHORT_ROUND_MS = 5_000;
 const SHRINKING = 0.75;
 const PROGRESS_MS = 1_000;
@@ -73,7 +76,7 @@ export class Transfer {
     }
   }
 
-  /** Others write to the target's disk too. */
+  /** Checks the target's free space again, because other pods write to that disk too. */
   async whyNoRoom(ctx: Context): Promise<string | undefined> {
     const { target, volumes } = this.#move;
     const eviction = await readEviction(await this.#tools.kube(ctx), target);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assess, assessLoss, predictService } from '../../../../../src/assess/model/index.ts';
-import { type Evidence, flagValue } from '../../../../../src/assess/recording.ts';
+import { type FactsOutsideApi, flagValue } from '../../../../../src/assess/recording.ts';
 import { apiHostIn } from '../../../../helpers/assess/distributions.ts';
 import { Builder, lines, NOW, scenarioFor, threeZones } from '../../../../helpers/assess/recordings.ts';
 
@@ -11,7 +11,7 @@ const risks = ({ recording }: Builder) =>
     .risks.filter(({ code }) => code !== 'no-backup')
     .map(({ severity, message }) => `${severity}: ${message}`);
 const inDays = (days: number) => new Date(Date.parse(NOW) + days * 86_400_000).toISOString();
-const knowing = (cluster: Builder, evidence: Evidence) => {
+const knowing = (cluster: Builder, evidence: FactsOutsideApi) => {
   cluster.recording.evidence = evidence;
   return cluster;
 };
