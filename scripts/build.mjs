@@ -6,7 +6,6 @@ import { build } from 'esbuild';
 import { buildPage } from './build-page.mjs';
 import { FOR_NODE } from './bundle-options.mjs';
 import { licenceTexts } from './licences.mjs';
-import { splitCommands } from './split-commands.mjs';
 
 /** `git archive`, and so every download of the repository as an archive, puts the commit here (.gitattributes). */
 const ARCHIVED_COMMIT = '$Format:%H$';
@@ -23,10 +22,10 @@ const program = await build({
   // A script that is compiled from a cache cannot import.
   supported: { 'dynamic-import': false },
   banner: { js: '"use strict"; const __url = require("node:url").pathToFileURL(__filename).href;' },
-  plugins: [splitCommands],
   define: { 'process.env.QUORATE_COMMIT': JSON.stringify(commit()), 'import.meta.url': '__url' },
 });
-// ASCII needs no decoding. esbuild escapes other characters everywhere but in regular expressions.
+// One character beyond Latin-1 makes V8 store the whole script in two bytes each, which costs every run 10 MB.
+// esbuild escapes such characters everywhere but in regular expressions.
 const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 writeFileSync(outfile, readFileSync(outfile, 'utf8').replace(/[\u0080-\uffff]/g, escaped));
 await build({ ...SCRIPT, entryPoints: ['src/cli/start.ts'], outfile: `${outdir}/quorate.js`, sourcemap: false });
