@@ -19,7 +19,7 @@ endpoint_addresses() {
   server_name=${server_name#*//}
   server_name=${server_name%:*}
   case $server_name in *[!a-z0-9.-]* | localhost) return 1 ;; *[a-z]*) ;; *) return 1 ;; esac
-  timeout "$TIME_FACTOR" getent ahostsv4 "$server_name" |
+  timeout $((1 * TIME_FACTOR)) getent ahostsv4 "$server_name" |
     awk -v name="$server_name" '$2 == "STREAM" { all = all " " $1 } END { if (all) print "endpoint\tresolved\t" name "\t" substr(all, 2) }'
 }
 

@@ -81,3 +81,11 @@ it("reads keepalived's virtual IPs and HAProxy's servers, without comments and s
     { program: 'haproxy', kind: 'pod', state: 'running', servers: ['10.0.0.11'] },
   ]);
 });
+
+it("has what the endpoint's name resolves to", async () => {
+  const script = renderScript('. lib/endpoint.sh\nendpoint_addresses /dev/stdin');
+  const lookUp = 'timeout() { [ "$1" -gt 0 ] && echo "10.0.0.10 STREAM $4"; }\n';
+  const kubeconfig = 'echo "  server: https://api.example.test:6443"';
+  const { stdout } = await execa('sh', ['-c', `${kubeconfig} | sh -c "$0"`, lookUp + script]);
+  expect(stdout).toBe('endpoint\tresolved\tapi.example.test\t10.0.0.10');
+});
