@@ -76,7 +76,7 @@ function networkRules(spec: ClusterSpec): FakeRule[] {
     },
     { when: ({ argv }) => argv[2] === COPIES_SCRIPT, answer: { stdout: '@end\n' } },
     {
-      when: ({ argv }) => argv[3] === 'dial',
+      when: ({ argv }) => argv[3] === 'dial-from-pods',
       answer: ({ argv }) => {
         const answers = (argv[2]?.match(/(?<=')[\d.]+ \d+(?=')/g) ?? []).map((target) => `reached\t${target}\n`);
         return { stdout: `tunnel\t10.42.0.0\treached\n${answers.join('')}` };
@@ -103,6 +103,7 @@ function etcdRules({ members }: ObservedEtcd): FakeRule[] {
   const answers: [word: string, value: unknown][] = [
     ['member', { members: list }],
     ['status', statuses],
+    ['etcd-status', statuses],
     ['alarm', {}],
   ];
   return answers.map(([word, value]) => ({

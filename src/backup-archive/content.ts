@@ -3,6 +3,7 @@ import { LARGE_REQUEST_OPTIONS } from '../cluster/etcd/deadline.ts';
 import { etcdctl } from '../cluster/etcd/etcdctl.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
+import { recordsOf } from '../core/processes/script.ts';
 import { lastLine, shellJoin } from '../core/text.ts';
 import type { Machine } from '../machines/machine.ts';
 import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../node/jobs/etcd-keys.ts';
@@ -46,10 +47,7 @@ function parseContent(text: string): KeyspaceSummary | undefined {
   const hash = lines.map((line) => /^([0-9a-f]{64}) /.exec(line)?.[1]).find((found) => found !== undefined);
   const keys = lines.map((line) => /^keys\t(\d+)$/.exec(line)?.[1]).find((found) => found !== undefined);
   if (hash === undefined || keys === undefined) return undefined;
-  const objects = lines.flatMap((line): [string, number][] => {
-    const [kind, name = '', count] = line.split('\t');
-    return kind === 'object' ? [[name, Number(count)]] : [];
-  });
+  const objects = recordsOf(text)('object').map(([name = '', count]): [string, number] => [name, Number(count)]);
   return { contentHash: hash, keys: Number(keys), objects: Object.fromEntries(objects.sort(byName)) };
 }
 

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: list-backups
 # Prints `BYTES NAME LABEL` for each archive that has a label. Arguments: directory, cluster.
 # Before them: `owner JSON`, the cluster that the machine belongs to, and `made ARCHIVE`, its last backup.
 [ ! -f "$BACKUP_OWNER_PATH" ] || printf 'owner %s\n' "$(tr -d '\n' < "$BACKUP_OWNER_PATH")"

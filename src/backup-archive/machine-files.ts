@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { messageOf, QuorateError } from '../core/errors.ts';
+import { recordsOf } from '../core/processes/script.ts';
 import { type InstalledProgram, type Layout, parseLayoutText } from '../node/facts/layout.ts';
 import { HOST_ENTRY, LAYOUT_ENTRY } from '../node/jobs/machine-files.ts';
 import { isPlainName } from './read-tar.ts';
@@ -72,21 +73,17 @@ export async function parseSavedMachine(name: string, compressed: Uint8Array): P
     files,
     ...parseHostDescription(host),
     balancers: valuesOf(host, 'balancer'),
-    hostEntries: recordsOf(host, 'name').map(([entry = '', address = '']) => ({ name: entry, address })),
+    hostEntries: recordsOf(host)('name').map(([entry = '', address = '']) => ({ name: entry, address })),
     skipped: valuesOf(host, 'skipped'),
   };
 }
 
-function recordsOf(text: string, kind: string): readonly (readonly string[])[] {
-  return text.split('\n').flatMap((line) => (line.startsWith(`${kind}\t`) ? [line.split('\t').slice(1)] : []));
-}
-
 export function valuesOf(text: string, kind: string): readonly string[] {
-  return recordsOf(text, kind).map(([value = '']) => value);
+  return recordsOf(text)(kind).map(([value = '']) => value);
 }
 
 export function parseHostDescription(text: string): HostDescription {
-  const programs = recordsOf(text, 'program').map(
+  const programs = recordsOf(text)('program').map(
     ([name = '', path = '', version, manager, packageName = '', packageVersion = '', hold]): HostProgram => ({
       name,
       path,

@@ -1,7 +1,7 @@
 // Asks the rule of retention, which control planes run too, about backups that this host has listed.
 import type { Context } from '../core/context.ts';
 import { runCommand } from '../core/processes/command.ts';
-import { libraryCall } from '../node/scripts/script.ts';
+import { libraryCall, scriptArgv } from '../node/scripts/script.ts';
 import type { OwnedArchive } from './store.ts';
 
 /** A backup is removed if either limit is exceeded. */
@@ -24,8 +24,7 @@ export async function removableArchives(
   const lines = archives.map(
     (one) => `${seconds(Date.parse(one.label.takenAt))} ${one.clusterId} ${isGood(one) ? 'good' : 'bad'} ${one.name}\n`,
   );
-  const rule = ['sh', '-c', libraryCall('retention-rule', 'removable'), 'retention'];
-  const argv = [...rule, clusterId, `${seconds(cutoffMs)}`, `${keep}`];
+  const argv = scriptArgv(libraryCall('retention-rule', 'removable'), [clusterId, `${seconds(cutoffMs)}`, `${keep}`]);
   const { stdout } = await runCommand(ctx, argv, { stdin: lines.join('') });
   const names = new Set(stdout.split('\n').map((line) => line.split(' ')[1]));
   return archives.filter(({ name }) => names.has(name));

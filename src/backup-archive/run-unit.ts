@@ -8,7 +8,7 @@ import { sleep, waitFor } from '../core/time/wait.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { BackupState } from '../node/facts/facts.ts';
 import { BACKUP_DEADLINE_S, BACKUP_SERVICE } from '../node/jobs/backup-units.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { renderScript, runScript } from '../node/scripts/script.ts';
 import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
 import backupStatusScript from './backup-status.sh';
 
@@ -70,9 +70,10 @@ function isRunning({ unit }: UnitStatus): boolean {
   return unit === 'activating' || unit === 'deactivating';
 }
 
+const STATUS_SCRIPT = renderScript(backupStatusScript, { BACKUP_SERVICE });
+
 async function readUnitStatus(ctx: Context, machine: Machine): Promise<UnitStatus> {
-  const script = renderScript(backupStatusScript, { BACKUP_SERVICE });
-  const { stdout } = await machine.exec(ctx, ['sh', '-c', script, 'backup-status']);
+  const { stdout } = await runScript(ctx, machine, STATUS_SCRIPT);
   const [unit = '', ...json] = stdout.split('\n');
   try {
     return { unit, state: JSON.parse(json.join('\n')) as BackupState };

@@ -11,7 +11,7 @@ import { lastLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { renderScript, runScript } from '../node/scripts/script.ts';
 import { ARCHIVE_SUFFIXES } from '../spec/settings/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type ListedArchive, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
@@ -91,8 +91,8 @@ export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveL
 }
 
 async function listMachine(ctx: Context, machine: Machine, spec: ClusterSpec): Promise<Omit<LocationListing, 'place'>> {
-  const argv = ['sh', '-c', LIST_SCRIPT, 'sh', spec.etcd.snapshots.directory, spec.name];
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: LIST_TIMEOUT_MS });
+  const args = [spec.etcd.snapshots.directory, spec.name];
+  const { stdout } = await runScript(ctx, machine, LIST_SCRIPT, args, { timeoutMs: LIST_TIMEOUT_MS });
   const line = (word: string) => new RegExp(`^${word} (.*)$`, 'm').exec(stdout)?.[1];
   return { listed: parseListing(stdout), owner: parseOwner(line('owner') ?? ''), made: line('made') };
 }

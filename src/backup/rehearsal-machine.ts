@@ -14,7 +14,7 @@ import { diskThreshold } from '../node/kubelet/disk-thresholds.ts';
 import { KUBELET_CONFIG_PATH } from '../node/kubelet/kubelet.ts';
 import { REHEARSAL_DIR } from '../node/paths.ts';
 import { deleteCommand } from '../node/scripts/delete.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { scriptArgv } from '../node/scripts/script.ts';
 import siteScript from './rehearsal-site.sh';
 import { LOOPBACK, type RehearsalSite, siteOnThisHost } from './rehearsal-site.ts';
 
@@ -68,7 +68,7 @@ export async function siteOnMachine(ctx: Context, machine: Machine, snapshotByte
   const kubelet = new TextDecoder().decode(await machine.readFile(ctx, KUBELET_CONFIG_PATH));
   const [percent, bytes] = diskThreshold(parseDocument(kubelet).toJS() ?? {}, 'fs.available');
   const needs = [Math.ceil((3 * snapshotBytes) / 1024) + BINARIES_KIB, MEMORY_KIB, percent, bytes / 1024].map(String);
-  const holder = startOn(ctx, machine, 'site', ['sh', '-c', renderScript(siteScript), 'rehearsal-site', ...needs]);
+  const holder = startOn(ctx, machine, 'site', scriptArgv(siteScript, needs));
   return {
     name: machine.name,
     directory: REHEARSAL_DIR,

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: rehearsal-site
 # Reserves a private directory for a rehearsal, and deletes it when this command ends, also with a lost connection.
 # Arguments: the KiB of disk and of memory that the rehearsal needs; the kubelet's thresholds in percent and in KiB.
 # Prints "ports" and three free ones.

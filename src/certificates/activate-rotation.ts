@@ -23,6 +23,7 @@ import { hostPort } from '../core/network/host-port.ts';
 import { lastLine } from '../core/text.ts';
 import { scaled } from '../core/time/time-factor.ts';
 import { waitFor } from '../core/time/wait.ts';
+import { runScript } from '../node/scripts/script.ts';
 import { ENCRYPTION_CONFIG_PATH } from '../pki/names.ts';
 import { API_SERVER_PORT } from '../spec/network/ports.ts';
 import { controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
@@ -137,11 +138,12 @@ export function awaitEncryptionConfig(content: string): Phase {
 async function awaitLoaded(ctx: Context, tools: Toolbox, { name, address }: MachineSpec, content: string) {
   const wanted = `sha256:${createHash('sha256').update(content).digest('hex')}`;
   const server = `https://${hostPort(address, API_SERVER_PORT)}`;
-  const argv = ['sh', '-c', loadedEncryptionScript, 'loaded-encryption', server, `${scaled(10)}s`];
+  const machine = tools.fleet.machine(name);
+  const args = [server, `${scaled(10)}s`];
   const condition = `the API server of ${name} uses the new ${ENCRYPTION_CONFIG_PATH}`;
   await waitFor(ctx, { condition, deadlineMs: RELOAD_DEADLINE_MS, intervalMs: 3_000 }, async () => {
     const options = { allowFailure: true, timeoutMs: 20_000 };
-    const { stdout, stderr, exitCode } = await tools.fleet.machine(name).exec(ctx, argv, options);
+    const { stdout, stderr, exitCode } = await runScript(ctx, machine, loadedEncryptionScript, args, options);
     if (exitCode !== 0) return `its metrics cannot be read: ${stderr.trim().slice(0, 200)}`;
     return stdout.includes(`hash="${wanted}"`) ? true : 'the API server still uses the previous configuration';
   });

@@ -1,3 +1,4 @@
+# name: end-rotation
 # Removes the files of a rotation. Arguments: the certificate and the chain file of each CA.
 . lib/delete.sh
 set -e

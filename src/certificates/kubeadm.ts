@@ -4,7 +4,7 @@ import type { Machine } from '../machines/machine.ts';
 import type { Layout } from '../node/facts/layout.ts';
 import { renewNowScript } from '../node/jobs/renewal.ts';
 import { KUBEADM_CERTIFICATES, kubeletCertificatePath } from '../node/kubeadm-pki.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { runScript, scriptArgv } from '../node/scripts/script.ts';
 import { type KeyPair, loadCa } from '../pki/certificate.ts';
 import type { ExpectedCertificate } from '../pki/expected.ts';
 import { tryParseCertificate } from '../pki/inspect.ts';
@@ -73,7 +73,7 @@ export async function renewWithKubeadm(
   { pkiDir }: Layout,
   names: readonly string[],
 ): Promise<void> {
-  const argv = ['env', `PKI_DIRECTORY=${pkiDir}`, 'sh', '-c', renewNowScript(), 'renew', ...names];
+  const argv = ['env', `PKI_DIRECTORY=${pkiDir}`, ...scriptArgv(renewNowScript(), names)];
   await machine.exec(ctx, argv, { timeoutMs: RENEW_TIMEOUT_MS });
 }
 
@@ -92,15 +92,8 @@ export async function replaceKubeletCertificate(
   const issue = await loadCa(ca);
   const identity = { commonName: `system:node:${name}`, organizations: ['system:nodes'] };
   const { certificate, privateKey } = await issue({ ...identity, sans: [], usages: ['client'] }, Date.now());
-  const argv = [
-    'sh',
-    '-c',
-    renderScript(replaceScript),
-    'replace',
-    kubeletCertificatePath(layout, 'client'),
-    kubeconfig,
-  ];
-  await machine.exec(ctx, argv, { stdin: certificate + privateKey });
+  const args = [kubeletCertificatePath(layout, 'client'), kubeconfig];
+  await runScript(ctx, machine, replaceScript, args, { stdin: certificate + privateKey });
 }
 
 /** One warning for each reason. */

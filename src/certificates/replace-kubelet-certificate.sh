@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: replace-kubelet-certificate
 # Gives a kubelet a new client certificate, as its own rotation would. Arguments: the link to its current certificate,
 # and its kubeconfig. Standard input: certificate and key as PEM.
 set -eu

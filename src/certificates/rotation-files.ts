@@ -12,7 +12,7 @@ import type { FileContent } from '../core/files/file.ts';
 import { count } from '../core/terminal/format.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts/facts.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { renderScript, runScript } from '../node/scripts/script.ts';
 import { newPrivateKey, publicKeyOf } from '../pki/certificate.ts';
 import {
   CA_NAMES,
@@ -209,7 +209,7 @@ export function completeStage({ kind, stage }: RotationState): Phase {
           why: `${kind}: ${stage}`,
           run: async (ctx, { fleet }) => {
             if (complete === undefined) {
-              await fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT, 'end-rotation', ...CA_FILES]);
+              await runScript(ctx, fleet.machine(name), FORGET_SCRIPT, CA_FILES);
               return;
             }
             const content = formatRotationState({ kind, stage: complete });

@@ -23,7 +23,7 @@ export interface EventData {
     durationMs: number;
     error?: ErrorData;
   };
-  /** A command ran on a machine, or on this host if `machine` is absent. argv is redacted. */
+  /** A command ran on a machine, or on this host if `machine` is absent. argv is redacted, and names a script. */
   'command.finished': {
     machine?: string;
     argv: readonly string[];

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: fence-watcher-metric
 # A heartbeat of the fence watcher. By this machine's clock, because Prometheus compares it with the cluster's.
 # Arguments: the nodes with a failed check, and the failed nodes that it cannot fence. Each list has spaces.
 set -eu

@@ -1,3 +1,4 @@
+# name: vitals
 # Prints the boot ID, the seconds since the boot, the number of CPUs, and /proc/loadavg.
 read -r boot_id < /proc/sys/kernel/random/boot_id
 IFS=. read -r now _ < /proc/uptime

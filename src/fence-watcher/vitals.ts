@@ -2,7 +2,7 @@
 import { outputOf } from '../cluster/machines/disk-writes.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { scriptArgv } from '../node/scripts/script.ts';
 import script from './vitals.sh';
 
 /** Runnable tasks for each CPU. */
@@ -18,7 +18,7 @@ export interface Vitals {
 
 /** Undefined if the login fails. Throws only ABORTED. */
 export async function readVitals(ctx: Context, fleet: Fleet, name: string): Promise<Vitals | undefined> {
-  return parseVitals(await outputOf(ctx, fleet, name, ['sh', '-c', renderScript(script), 'vitals']));
+  return parseVitals(await outputOf(ctx, fleet, name, scriptArgv(script)));
 }
 
 export function parseVitals(text: string): Vitals | undefined {

@@ -1,3 +1,4 @@
+# name: check-shutdown
 # Prints a line if logind or init reports a shutdown.
 # shellcheck disable=SC2086 # $manager is three arguments
 manager='org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager'

@@ -1,5 +1,5 @@
 // Runs etcdctl on hosts of adopted clusters, where its path, certificates and port have to be discovered.
-import { libraryCall } from '../node/scripts/script.ts';
+import { libraryCall, scriptArgv } from '../node/scripts/script.ts';
 import type { Machine } from './machine.ts';
 
 const PKI = '/etc/kubernetes/pki/etcd';
@@ -11,18 +11,15 @@ export const BUILT_ETCDCTL: readonly string[] = [
 ];
 export const BUILT_ENDPOINT = '--endpoints=https://127.0.0.1:2379';
 
-const RUN_ETCDCTL = libraryCall('layout', 'run_etcdctl');
+/** argv of etcdctl for any machine's own member. */
+export const PORTABLE_ETCDCTL: readonly string[] = scriptArgv(libraryCall('layout', 'run_etcdctl'));
 
-/** argv of etcdctl for any machine's own member. It is long: use it inside other commands only. */
-export const PORTABLE_ETCDCTL: readonly string[] = ['sh', '-c', RUN_ETCDCTL, 'etcdctl'];
-
-/** The machine, with commands that begin with BUILT_ETCDCTL translated. Errors still show their arguments. */
+/** The machine, with commands that begin with BUILT_ETCDCTL translated. */
 export function withDiscoveredEtcdctl(machine: Machine): Machine {
   const exec: Machine['exec'] = (ctx, argv, options = {}) => {
     if (!BUILT_ETCDCTL.every((word, index) => argv[index] === word)) return machine.exec(ctx, argv, options);
     const args = argv.slice(BUILT_ETCDCTL.length).filter((word) => word !== BUILT_ENDPOINT);
-    const env = { ...options.env, RUN_ETCDCTL };
-    return machine.exec(ctx, ['sh', '-c', 'eval "$RUN_ETCDCTL"', 'etcdctl', ...args], { ...options, env });
+    return machine.exec(ctx, [...PORTABLE_ETCDCTL, ...args], options);
   };
   return Object.assign(Object.create(machine) as Machine, { exec });
 }

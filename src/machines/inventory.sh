@@ -1,6 +1,5 @@
-#!/bin/sh
+# name: inventory
 # Prints the programs, images and packages of a machine with their digests. Arguments: the packages to look for.
-set -u
 . lib/programs.sh
 export LC_ALL=C.UTF-8
 echo @stamp

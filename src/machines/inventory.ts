@@ -7,14 +7,13 @@ import { archiveDigest } from '../artifacts/oci.ts';
 import { forArch } from '../artifacts/platform.ts';
 import type { Context } from '../core/context.ts';
 import { parseJson } from '../core/text.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { runScript } from '../node/scripts/script.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { readArch } from './commands.ts';
 import inventoryScript from './inventory.sh';
 import type { Machine } from './machine.ts';
 import { allPackages } from './packages/packages.ts';
 
-export const INVENTORY_SCRIPT = renderScript(inventoryScript);
 /** dpkg reads every file of the packages. */
 const DEADLINE_MS = 5 * 60_000;
 
@@ -49,8 +48,8 @@ export async function readInventory(
   machine: Machine,
   needs: ArtifactRequirements & Pick<ClusterSpec, 'hostPackages'>,
 ): Promise<readonly InstalledComponent[]> {
-  const argv = ['sh', '-c', INVENTORY_SCRIPT, 'inventory', ...allPackages(needs.hostPackages)];
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: DEADLINE_MS });
+  const options = { timeoutMs: DEADLINE_MS };
+  const { stdout } = await runScript(ctx, machine, inventoryScript, allPackages(needs.hostPackages), options);
   return evaluateInventory(stdout, await readCached(stdout, needs, await readArch(ctx, machine)));
 }
 
@@ -73,7 +72,7 @@ async function readCached(output: string, needs: ArtifactRequirements, arch: str
   return new Map((await Promise.all([...programs, ...images])).flat());
 }
 
-/** `output`: the output of INVENTORY_SCRIPT. */
+/** `output`: the output of inventory.sh. */
 export function evaluateInventory(output: string, cached: CachedDigests): readonly InstalledComponent[] {
   const sourceOf = (key: string, digest?: string) =>
     cached.get(key)?.digest === digest ? cached.get(key)?.source : undefined;

@@ -3,7 +3,7 @@
 import type { Context } from '../core/context.ts';
 import type { ExecOptions } from '../core/processes/command.ts';
 import { lineReporter } from '../core/text.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { scriptArgv } from '../node/scripts/script.ts';
 import type { MachineSpec } from '../spec/types.ts';
 import podLog from './pod-log.sh';
 
@@ -31,8 +31,6 @@ export interface LogOptions {
   readonly component?: LogComponent;
 }
 
-const POD_LOG_SCRIPT = renderScript(podLog);
-
 /** Strips containerd's prefix: time, stream, and whether the line is complete. */
 export function stripCriPrefix(line: string): string {
   return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '');
@@ -55,7 +53,7 @@ export function logArguments(
 }
 
 export function podLogArguments(container: string, { lines, follow }: LogOptions, root = ''): readonly string[] {
-  return ['sh', '-c', POD_LOG_SCRIPT, 'pod-log', root, container, `${lines}`, follow ? 'follow' : ''];
+  return scriptArgv(podLog, [root, container, `${lines}`, follow ? 'follow' : '']);
 }
 
 function isPodOf({ role }: Pick<MachineSpec, 'role'>, component: LogComponent | undefined): boolean {

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: pod-log
 # Prints the log of a container in one of the cluster's own pods. Arguments: where the machine's disk is, the container,
 # how many lines, `follow` or nothing. The kubelet keeps the log of the container before this one too, where a program
 # that crashes has said why.

@@ -8,7 +8,7 @@ import { packFiles } from '../core/formats/tar.ts';
 import type { CommandStreams, ExecOptions, ExecResult } from '../core/processes/command.ts';
 import { scaled } from '../core/time/time-factor.ts';
 import { abortError } from '../core/time/wait.ts';
-import { libraryCall, renderScript } from '../node/scripts/script.ts';
+import { libraryCall, renderScript, scriptArgv } from '../node/scripts/script.ts';
 import { requireSuccess } from './commands.ts';
 import type { FileContent, Machine } from './machine.ts';
 import readFile from './read-file.sh';
@@ -47,12 +47,12 @@ export async function writeFilesVia(exec: Exec, ctx: Context, files: readonly Fi
     files.map(({ content, mode }, index) => ({ name: (temporaries[index] ?? '').slice(1), content, mode })),
   );
   const lists = [directories.join('\n'), temporaries.join('\n')];
-  await exec(ctx, ['sh', '-c', WRITE_SCRIPT, 'write-files', ...lists, ...paths], { stdin: archive });
+  await exec(ctx, scriptArgv(WRITE_SCRIPT, [...lists, ...paths]), { stdin: archive });
 }
 
 /** The content travels as base64, because a command's output is text. */
 export async function readFileVia(exec: Exec, ctx: Context, path: string): Promise<Uint8Array | undefined> {
-  const argv = ['sh', '-c', READ_SCRIPT, 'read-file', absolute(path)];
+  const argv = scriptArgv(READ_SCRIPT, [absolute(path)]);
   const result = await exec(ctx, argv, { allowFailure: true });
   if (result.exitCode === NO_SUCH_FILE) return undefined;
   // The file can be a key, and a broken connection must not put a part of it into the error.
@@ -67,7 +67,7 @@ export async function uploadVia(exec: Exec, ctx: Context, local: string, remote:
 /** Writes standard input to a file, atomically. With `sha256`, other content leaves the file as it is. */
 export function writeInputArgv(path: string, mode: number, sha256 = ''): readonly string[] {
   const nonce = randomBytes(6).toString('hex');
-  return ['sh', '-c', UPLOAD_SCRIPT, 'upload', absolute(path), mode.toString(8), nonce, ...(sha256 ? [sha256] : [])];
+  return scriptArgv(UPLOAD_SCRIPT, [absolute(path), mode.toString(8), nonce, ...(sha256 ? [sha256] : [])]);
 }
 
 export async function sha256On(ctx: Context, machine: Pick<Machine, 'exec'>, path: string): Promise<string> {
@@ -76,7 +76,7 @@ export async function sha256On(ctx: Context, machine: Pick<Machine, 'exec'>, pat
 }
 
 export async function syncDisksVia(exec: Exec, ctx: Context): Promise<void> {
-  await exec(ctx, ['sh', '-c', SYNC_SCRIPT, 'sync-disks'], { timeoutMs: SYNC_DEADLINE_MS });
+  await exec(ctx, scriptArgv(SYNC_SCRIPT), { timeoutMs: SYNC_DEADLINE_MS });
 }
 
 function absolute(path: string): string {

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: upload-file
 # Writes standard input to a file. Arguments: path, mode, a unique word, and optionally its SHA-256.
 set -eu
 . lib/sync.sh

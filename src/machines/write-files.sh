@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: write-files
 # Writes files, whole or not at all. Arguments: directories, temporary names (both one a line), then the paths in order.
 # Standard input: a tar archive of the temporary files. All of them are on the disk before the first rename, and the
 # renames before it returns.

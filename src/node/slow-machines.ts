@@ -2,7 +2,7 @@
 import type { ClusterSpec } from '../spec/types.ts';
 import type { KubeObject } from './object.ts';
 import { UNITS_DIR } from './paths.ts';
-import { withFixedTimeouts } from './scripts/script.ts';
+import { installedScript } from './scripts/script.ts';
 
 type Factor = Pick<ClusterSpec, 'timeFactor'>;
 
@@ -13,7 +13,7 @@ export function scaleTimeoutFor({ timeFactor = 1 }: Factor, timeout: number): nu
 /** The text of a file on a machine, with the start timeout of a unit or the timeouts of a script scaled. */
 export function scaledFile(spec: Factor, path: string, content: string): string {
   const scale = (timeout: number) => scaleTimeoutFor(spec, timeout);
-  if (content.startsWith('#!')) return withFixedTimeouts(content, scale);
+  if (content.startsWith('#!')) return installedScript(content, scale);
   if (!path.startsWith(UNITS_DIR)) return content;
   return content.replace(/(?<=^TimeoutStartSec=)\d+$/gm, (seconds) => String(scale(Number(seconds))));
 }

@@ -1,10 +1,11 @@
 // Collects the facts of one machine for the controls, in one command.
 import { isMap, parseDocument } from 'yaml';
 import type { Context } from '../core/context.ts';
+import { type Rows, recordsOf } from '../core/processes/script.ts';
 import { fromBase64 } from '../core/text.ts';
 import type { Machine } from '../machines/machine.ts';
 import { ETCD_DATA_DIR, UNITS_DIR } from '../node/paths.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { runScript } from '../node/scripts/script.ts';
 import { KUBERNETES_DIR } from '../pki/names.ts';
 import script from './security.sh';
 
@@ -60,18 +61,15 @@ const PATHS = [
   '/var/lib/kubelet/config.yaml',
 ];
 
-export const SECURITY_SCRIPT: string = renderScript(script);
-
 /** Throws MACHINE_UNREACHABLE and the errors of `machine.exec`. */
 export async function collectSecurityFacts(ctx: Context, machine: Machine): Promise<SecurityFacts> {
-  const argv = ['sh', '-c', SECURITY_SCRIPT, 'security', ...PATHS];
-  return parseSecurityFacts(machine.name, (await machine.exec(ctx, argv, { timeoutMs: 60_000 })).stdout);
+  const { stdout } = await runScript(ctx, machine, script, PATHS, { timeoutMs: 60_000 });
+  return parseSecurityFacts(machine.name, stdout);
 }
 
 /** Parses what the script prints. */
 export function parseSecurityFacts(name: string, text: string): SecurityFacts {
-  const records = text.split('\n').map((line) => line.split('\t'));
-  const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
+  const of = recordsOf(text);
   const [firewall] = of('firewall').map(([data = '']) => fromBase64(data));
   return {
     name,
@@ -93,7 +91,7 @@ export function parseSecurityFacts(name: string, text: string): SecurityFacts {
 }
 
 /** Two processes with the same name mean a restart is in progress. The higher PID wins. */
-function programsOf(words: readonly string[][], configs: readonly string[][]): SecurityFacts['programs'] {
+function programsOf(words: Rows, configs: Rows): SecurityFacts['programs'] {
   const pids = [...new Set(words.map(([pid = '']) => pid))].sort((a, b) => Number(a) - Number(b));
   return Object.fromEntries(
     pids.map((pid) => {

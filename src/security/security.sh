@@ -1,8 +1,7 @@
-#!/bin/sh
+# name: security
 # Prints what the controls of `quorate security check` look at, in records separated by tabs: owners and modes of files,
 # words of running programs, their configuration, and the firewall. Arguments: paths; a slash at the end means
 # everything below.
-set -u
 export LC_ALL=C
 printf 'hostname\t%s\n' "$(cat /proc/sys/kernel/hostname)"
 for path; do

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: collect
 # Prints the logs and state of a machine for a support bundle. Only what is listed here is read.
 # Arguments: where the machine's disk is, how many lines of each log, then configuration files.
 . lib/sections.sh

@@ -5,6 +5,7 @@ import type { V1Pod } from '../cluster/kube/api-types.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import { describeExit } from '../core/processes/command.ts';
+import { parseRows } from '../core/processes/script.ts';
 import { isSecretName } from '../core/secrets/secret-patterns.ts';
 import { fromBase64 } from '../core/text.ts';
 import { STATIC_PODS } from '../machines/log.ts';
@@ -12,7 +13,7 @@ import type { Machine } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts/facts.ts';
 import { EMPTY_LAYOUT, flagOf, type Layout } from '../node/facts/layout.ts';
 import { NODE_BALANCER_CONFIG_PATH } from '../node/paths.ts';
-import { renderScript } from '../node/scripts/script.ts';
+import { renderScript, runScript } from '../node/scripts/script.ts';
 import collect from './collect.sh';
 import type { Collection } from './collection.ts';
 import { learnPod, podSummary, SYSTEM_CONTAINERS, SYSTEM_NAMESPACES } from './from-api.ts';
@@ -31,6 +32,8 @@ const CONFIG_FILES = [
 ];
 const FAILED = 'quorate could not read this:';
 const CONSTANTS = { NAMESPACES: SYSTEM_NAMESPACES.join(' '), CONTAINERS: SYSTEM_CONTAINERS.join(' '), FAILED };
+const COLLECT_SCRIPT = renderScript(collect, CONSTANTS, { sections });
+const SECRET_FILES_SCRIPT = renderScript(secretFiles, {}, { sections });
 const TIMEOUT_MS = 300_000;
 
 export interface MachineOptions {
@@ -46,13 +49,11 @@ async function readSections(
   script: string,
   args: readonly string[],
 ): Promise<ReadonlyMap<string, Buffer>> {
-  const argv = ['sh', '-c', renderScript(script, CONSTANTS, { sections }), 'support', ...args];
-  const result = await machine
-    .exec(ctx, argv, { timeoutMs: TIMEOUT_MS, allowFailure: true })
-    .catch((error: unknown) => {
-      throw hasCode(error, 'COMMAND_TIMED_OUT') ? new Error('the machine did not finish in time') : error;
-    });
-  const lines = result.stdout.split('\n').map((line) => line.split('\t'));
+  const options = { timeoutMs: TIMEOUT_MS, allowFailure: true };
+  const result = await runScript(ctx, machine, script, args, options).catch((error: unknown) => {
+    throw hasCode(error, 'COMMAND_TIMED_OUT') ? new Error('the machine did not finish in time') : error;
+  });
+  const lines = parseRows(result.stdout);
   const found = new Map(lines.map(([name = '', data = '']) => [fromBase64(name), Buffer.from(data, 'base64')]));
   if (!found.delete('end')) throw new Error(`the output is incomplete: the script ${describeExit(result)}`);
   return found;
@@ -76,7 +77,7 @@ export async function collectFromMachine(
     const configs = [...CONFIG_FILES, layout.node?.configFile ?? '/var/lib/kubelet/config.yaml'].filter(
       (path) => !hostFiles.has(path),
     );
-    for (const [name, content] of await readSections(ctx, machine, collect, [root, String(lines), ...configs])) {
+    for (const [name, content] of await readSections(ctx, machine, COLLECT_SCRIPT, [root, String(lines), ...configs])) {
       const text = content.toString();
       const failures = text.split('\n').filter((line) => line.startsWith(FAILED));
       for (const line of failures) collection.miss(`${directory}/${name}`, line.slice(FAILED.length + 1));
@@ -100,7 +101,7 @@ export async function learnFromMachine(
   hostFiles: ReadonlyMap<string, number> = new Map(),
 ): Promise<[string, V1Pod][]> {
   const named = layout.files.filter(({ kind }) => kind === 'file').map(({ path }) => path);
-  const files = await readSections(ctx, machine, secretFiles, [
+  const files = await readSections(ctx, machine, SECRET_FILES_SCRIPT, [
     root,
     layout.pkiDir,
     layout.manifestsDir,

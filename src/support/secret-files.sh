@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: secret-files
 # Prints the files that may hold secrets, so that they can be found in logs. The output never goes into a bundle.
 # Arguments: where the machine's disk is, then further files and directories.
 . lib/sections.sh

@@ -64,9 +64,9 @@ function transfersIn(events: readonly QuorateEvent[]) {
   return events.flatMap((event) => {
     if (event.code !== 'command.finished') return [];
     const { argv, durationMs } = event.data;
-    const isTransfer = /^(spool (write|receive|send)|upload|gunzip-into) /.test(argv.slice(3).join(' '));
+    const isTransfer = /^(spool (write|receive|send)|upload-file|gunzip-into) /.test(argv.join(' '));
     const isImport = argv[0] === 'ctr' && argv.includes('import');
-    return isTransfer || isImport ? { words: argv.slice(3, 6), fromMs: event.t - durationMs, toMs: event.t } : [];
+    return isTransfer || isImport ? { words: argv.slice(0, 3), fromMs: event.t - durationMs, toMs: event.t } : [];
   });
 }
 
@@ -141,7 +141,7 @@ it('restores three members with at most one download of the snapshot, and no upl
   say(`the snapshot has ${(sizeBytes / MB).toFixed(1)} MB; downloads: ${downloads}, uploads: ${uploads}`);
   expect(downloads).toBeLessThanOrEqual(1);
   expect(uploads).toBe(0);
-  const copies = events.filter(({ data }) => 'argv' in data && data.argv.slice(3, 5).join() === 'private-copy,fetch');
+  const copies = events.filter(({ data }) => 'argv' in data && data.argv.slice(0, 2).join() === 'private-copy,fetch');
   expect(copies).toHaveLength(2);
   expect(transfersIn(events).filter(({ words }) => words.includes(SNAPSHOT_PATH))).toEqual([]);
   expect(await kubectl('get secret s7 -o name')).toBe('secret/s7');

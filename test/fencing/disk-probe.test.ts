@@ -10,7 +10,7 @@ import keepInMemory from '../../src/node/addons/monitoring/keep-in-memory.pl';
 import type { DiskWrites } from '../../src/node/facts/disk-writes.ts';
 import { parseHardwareReport } from '../../src/node/facts/hardware-report.ts';
 import { hardwareProbeScript } from '../../src/node/host/hardware-probe.ts';
-import { withFixedTimeouts } from '../../src/node/scripts/script.ts';
+import { installedScript } from '../../src/node/scripts/script.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { LoopDisk } from '../support/hosts/loop-disk.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
@@ -46,7 +46,7 @@ async function mount(type: 'btrfs' | 'tmpfs'): Promise<string> {
 /** `isDelayed`: its write never starts. A write is late after 2 s. */
 function startProbe(path: string, isDelayed = false): void {
   const settings = { HARDWARE_REPORT_PATH: join(directory, 'report.prom'), ROUND_SECONDS: 0.2, REPORT_SECONDS: 0.2 };
-  const script = withFixedTimeouts(hardwareProbeScript({ ...settings, PROBED_DIRECTORIES: path }), () => 2);
+  const script = installedScript(hardwareProbeScript({ ...settings, PROBED_DIRECTORIES: path }), () => 2);
   const programs = `ip() { :; }\n${isDelayed ? 'rm() { exec sleep 3600; }\n' : ''}`;
   startShell(programs + script);
 }

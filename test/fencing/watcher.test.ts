@@ -62,7 +62,7 @@ const machine = (_spec: ClusterSpec, { name, address }: MachineSpec) => ({
   exec: async (_ctx: unknown, argv: readonly string[]) => {
     const isOff = powerOf(name) === 'off';
     if (isOff || boots.get(name) === undefined) throw new QuorateError('MACHINE_UNREACHABLE', name);
-    if (argv[3] === 'reboot') rebooted.push(name);
+    if (argv[3] === 'reboot-once') rebooted.push(name);
     const boot = boots.get(name);
     const stdout =
       { 'read-boot': `${boot}\n`, 'lock-holder': lockHolder, vitals: `${boot} ${vitals}` }[argv[3] ?? ''] ?? '';

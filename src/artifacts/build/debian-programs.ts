@@ -6,6 +6,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { exists } from '../../core/files/file.ts';
 import { runCommand } from '../../core/processes/command.ts';
+import { shellArgv } from '../../core/processes/script.ts';
 import { makeStagingDir, mapDiskFullError } from '../cache.ts';
 import { downloadPackages } from '../download/apt.ts';
 import { fileEntry, linkEntry, type TarEntry } from '../oci.ts';
@@ -105,7 +106,7 @@ async function libraryEntries(
 }
 
 function bash(ctx: Context, script: string, args: readonly string[]) {
-  return runCommand(ctx, ['bash', '-c', script, 'quorate', ...args], { timeoutMs: DEADLINE_MS });
+  return runCommand(ctx, shellArgv(script, args), { timeoutMs: DEADLINE_MS });
 }
 
 async function isElf(path: string): Promise<boolean> {

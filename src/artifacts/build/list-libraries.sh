@@ -1,4 +1,5 @@
-# shellcheck shell=bash
+#!/bin/bash
+# name: list-libraries
 # Prints the libraries that programs load, directly or not. Nothing runs, so the architecture does not matter.
 # list-libraries.sh DIRECTORY PROGRAM...
 set -euo pipefail

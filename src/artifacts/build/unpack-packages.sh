@@ -1,4 +1,5 @@
-# shellcheck shell=bash
+#!/bin/bash
+# name: unpack-packages
 # Unpacks the programs of Debian packages into one directory: unpack-packages.sh DIRECTORY PACKAGE...
 # Older packages have files in /bin, /lib and /sbin, which Debian links to /usr.
 set -euo pipefail

@@ -4,12 +4,13 @@ import { isIP } from 'node:net';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import type { Records } from '../../core/processes/script.ts';
 import { count } from '../../core/terminal/format.ts';
 import { firstLine, fromBase64, parseJson } from '../../core/text.ts';
 import { timeoutSignal } from '../../core/time/time-factor.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { type FactsOutsideApi, itemsOf, type RecordedNode, type Recording } from '../recording.ts';
 import inspectNode from './inspect-node.sh';
 import { firstToExpire } from './own-cluster.ts';
@@ -36,9 +37,6 @@ export async function withAddresses(recording: Recording): Promise<Recording> {
   return { ...recording, evidence: { ...recording.evidence, resolved } };
 }
 
-/** The fields of the script's lines with this first word. */
-type Lines = (word: string) => string[][];
-
 /**
  * Runs inspect-node.sh on the nodes that have a machine. Evidence that the recording already has stays. Warns of nodes
  * that fail, and throws the first error if all do.
@@ -50,13 +48,10 @@ export async function withNodes(
 ): Promise<Recording> {
   const nodes = itemsOf(recording, 'nodes');
   const failures = new Map<string, unknown>();
-  const results = await mapLimit(nodes, NODES_AT_ONCE, async (node): Promise<[string, Lines][]> => {
+  const results = await mapLimit(nodes, NODES_AT_ONCE, async (node): Promise<[string, Records][]> => {
     try {
-      const result = await machineOf(node)?.exec(ctx, ['bash', '-c', renderScript(inspectNode)]);
-      const lines = result?.stdout.split('\n').map((line) => line.split('\t'));
-      return lines
-        ? [[node.name, (word) => lines.filter(([first]) => first === word).map((line) => line.slice(1))]]
-        : [];
+      const machine = machineOf(node);
+      return machine === undefined ? [] : [[node.name, (await runScript(ctx, machine, inspectNode)).records]];
     } catch (error) {
       throwIfAborted(ctx);
       failures.set(node.name, error);
@@ -76,7 +71,7 @@ export async function withNodes(
   return { ...recording, evidence: { ...found, ...known, certificates } };
 }
 
-function evidenceFrom(seen: readonly [string, Lines][], nodes: readonly RecordedNode[]): FactsOutsideApi {
+function evidenceFrom(seen: readonly [string, Records][], nodes: readonly RecordedNode[]): FactsOutsideApi {
   const kubelets = seen.flatMap(([node, lines]) => {
     const host = hostOf(lines('kubelet')[0]?.[0]);
     return host === undefined ? [] : [{ node, host, addresses: lines('address').flat() }];

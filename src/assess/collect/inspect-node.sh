@@ -1,4 +1,5 @@
 #!/bin/bash
+# name: inspect-node
 # shellcheck shell=bash
 # Prints what the API does not show of a node, as lines of tab-separated fields. It only reads, and prints no key.
 # It knows the paths of kubeadm, kubespray, K3s, RKE2 and k0s.

@@ -3,7 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { StoredObject } from './catalogue.ts';
 import { unlessUnreachable } from './claims.ts';
 import { PAUSED } from './content.ts';
@@ -32,10 +32,9 @@ export function primaryOf(instances: readonly Instance[]): string | undefined {
 }
 
 async function readInstance(ctx: Context, { object, location }: PlannedObject): Promise<Instance> {
-  const directory = `${location?.directory}/pgdata`;
-  const result = await location?.host
-    .exec(ctx, ['sh', '-c', renderScript(script), 'postgres-role', directory], { allowFailure: true })
-    .catch(unlessUnreachable);
+  const args = [`${location?.directory}/pgdata`];
+  const asked = location && runScript(ctx, location.host, script, args, { allowFailure: true });
+  const result = await asked?.catch(unlessUnreachable);
   const [, role, timeline] = /^(primary|standby) +(\d+)\s*$/.exec(result?.stdout ?? '') ?? [];
   return { name: object.metadata.name, role: role as Instance['role'], timeline: Number(timeline ?? 0) };
 }

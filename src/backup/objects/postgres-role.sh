@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: postgres-role
 # Prints `primary` or `standby`, and the newest timeline of the PostgreSQL data directory $1.
 set -eu
 cd "$1"

@@ -5,7 +5,7 @@ import { type SavedFile, type SavedMachine, savedFile } from '../../backup-archi
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { kubeletCertificatePath } from '../../node/kubeadm-pki.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import script from './restore-files.sh';
 
 /**
@@ -57,8 +57,6 @@ export function packStage(machine: SavedMachine, stage: FileStage): Promise<Buff
   return buffer(tar as AsyncIterable<Uint8Array>);
 }
 
-export const RESTORE_FILES_SCRIPT = renderScript(script);
-
 /** Replaced files are kept below `savedDir`. */
 export async function putFiles(
   ctx: Context,
@@ -67,8 +65,8 @@ export async function putFiles(
   stage: FileStage,
   savedDir: string,
 ): Promise<void> {
-  const argv = ['sh', '-c', RESTORE_FILES_SCRIPT, 'restore-files', savedDir];
-  const { stdout } = await remote.exec(ctx, argv, { stdin: await packStage(machine, stage), timeoutMs: 300_000 });
+  const options = { stdin: await packStage(machine, stage), timeoutMs: 300_000 };
+  const { stdout } = await runScript(ctx, remote, script, [savedDir], options);
   for (const [, path] of stdout.matchAll(/^offer (.*)\.from-backup$/gm)) {
     ctx.emit('warning', {
       text: `${machine.name} keeps its own ${path}; the backup's differs, and is ${path}.from-backup`,

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: finish-restored-member
 # Gives restored data to the owner of its directory. Arguments: etcd's data directory, and any WAL directory.
 set -eu
 chown -R --reference="$1" -- "$1/member"

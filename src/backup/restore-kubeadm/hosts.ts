@@ -10,7 +10,7 @@ import { shellQuote } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import { flagOf } from '../../node/facts/layout.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import script from './inspect-restore-host.sh';
 import { hostOf, type Target, type Targets } from './targets.ts';
 
@@ -21,7 +21,7 @@ export interface UnmetRequirement {
 }
 
 async function inspect(ctx: Context, fleet: Fleet, name: string, wanted: readonly string[]): Promise<string> {
-  return (await fleet.machine(name).exec(ctx, ['sh', '-c', renderScript(script), 'inspect', ...wanted])).stdout;
+  return (await runScript(ctx, fleet.machine(name), script, wanted)).stdout;
 }
 
 /** Throws MACHINE_UNFIT with a command for everything that a host lacks. */

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: inspect-restore-host
 # Prints which of the things that a backup needs this host has. Arguments: program:NAME:PATH, user:NAME, or
 # peer:HOST:PORT for an etcd member that must be off.
 . lib/describe-program.sh

@@ -13,7 +13,7 @@ import { waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf } from '../../node/facts/layout.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { machinesOf } from '../../spec/types.ts';
 import { newRevision, type RestoreSource, revisionStep } from '../restore/fence.ts';
 import { snapshotSupply } from '../restore/snapshot.ts';
@@ -83,7 +83,7 @@ export function filesPhase({ restored, savedDir }: KubeadmSource): Phase {
           .map(({ path }) => path)
           .filter((path) => /^\/etc\/(modules-load|sysctl)\.d\//.test(path));
         const entries = saved.hostEntries.map(({ address, name }) => `${address} ${name}`);
-        await remote.exec(ctx, ['sh', '-c', renderScript(prepareHost), 'prepare', ...settings, ...entries]);
+        await runScript(ctx, remote, prepareHost, [...settings, ...entries]);
       },
     );
   };
@@ -119,7 +119,7 @@ export function membersPhase(source: KubeadmSource): Phase {
             await supply(ctx, fleet, saved.name);
             const member = { name, peerUrls: peerUrls.join(','), cluster, dataDir, etcdutl: etcdutl[saved.name] };
             await restoreData(ctx, remote, member, source, newRevision(source, results));
-            await remote.exec(ctx, ['sh', '-c', renderScript(finishMember), 'finish', dataDir, walDir]);
+            await runScript(ctx, remote, finishMember, [dataDir, walDir]);
           },
         ),
         stepOn(

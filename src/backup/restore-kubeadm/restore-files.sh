@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: restore-files
 # Puts files of a backup in their places, with their modes and owners. Argument: a directory for those that it replaces.
 # Standard input: a tar with `plan` (lines of `ACTION PATH`), and the file of line N as `N`.
 # Prints `ACTION PATH` for each change.

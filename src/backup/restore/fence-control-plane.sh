@@ -1,9 +1,8 @@
-#!/bin/sh
+# name: fence-control-plane
 # Stops a control plane before a restore. Arguments: `yes` when the machine runs etcd, and the machine's name. Prints
 # `revision N` of the data that it found (`unreadable` when it cannot tell), and `restored N` of an earlier restore. A
 # restored copy that nothing has written to is removed, all other data is moved aside. The result is stored before
 # anything moves, because a run may be killed here.
-set -u
 . lib/delete.sh
 . lib/etcd-sandbox.sh
 . lib/set-data-aside.sh

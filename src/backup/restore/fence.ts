@@ -9,7 +9,7 @@ import { highestRevision, readSeenRevision, revisionBump } from '../../change/re
 import type { Observation } from '../../cluster/observed.ts';
 import { runsEtcd } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import {
   BOOTSTRAP_KUBELET_CONF_PATH,
   CHAIN_PATHS,
@@ -81,8 +81,9 @@ function fenceSteps(spec: ClusterSpec, observed: Observation, machine: MachineSp
       title: `stop its control plane${hasData ? ', and move its data aside' : ''}`,
       why: 'nothing may serve or vote with the old data',
       run: async (ctx, { fleet }): Promise<Learned> => {
-        const argv = ['sh', '-c', FENCE_SCRIPT, 'fence', runsEtcd(spec, machine) ? 'yes' : 'no', name];
-        const { stdout } = await fleet.machine(name).exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS });
+        const args = [runsEtcd(spec, machine) ? 'yes' : 'no', name];
+        const options = { timeoutMs: RESTORE_DEADLINE_MS };
+        const { stdout } = await runScript(ctx, fleet.machine(name), FENCE_SCRIPT, args, options);
         return { seenRevision: highestRevision(stdout, source.meta.revision) };
       },
     },
@@ -122,7 +123,7 @@ function workerSteps(observed: Observation, { name }: MachineSpec, { material }:
     id: `${name}/forget`,
     title: 'remove its certificates, so that it joins again',
     why: "the backup's CAs did not sign these certificates",
-    run: (ctx, { fleet }) => fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT]),
+    run: (ctx, { fleet }) => runScript(ctx, fleet.machine(name), FORGET_SCRIPT),
   };
   return isForeign ? [revision, forget] : [revision];
 }

@@ -10,6 +10,7 @@ import { messageOf } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { FoundBackup } from '../open-backup.ts';
 
 /** Copies a backup that only this host has to a control plane. Returns what `restore` takes. Throws only ABORTED. */
@@ -24,8 +25,8 @@ export async function shareBackup(ctx: Context, fleet: Fleet, seen: Observation,
   if (label === undefined || host === undefined || name === undefined || !/^[\w.-]+$/.test(name)) return local;
   const { directory } = fleet.spec.etcd.snapshots;
   try {
-    const prepare = ['sh', '-c', PREPARE_COPY_SCRIPT, 'prepare-copy', directory, label.archive, `${label.sizeBytes}`];
-    const isPresent = (await host.exec(ctx, prepare)).stdout.trim() === 'present';
+    const args = [directory, label.archive, `${label.sizeBytes}`];
+    const isPresent = (await runScript(ctx, host, PREPARE_COPY_SCRIPT, args)).stdout.trim() === 'present';
     if (!isPresent) await host.upload(ctx, local, `${directory}/${label.archive}`, 0o600);
     const path = `${directory}/${name}${LABEL_SUFFIX}`;
     if ((await host.readFile(ctx, path)) === undefined)

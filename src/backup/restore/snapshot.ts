@@ -13,7 +13,7 @@ import type { Context } from '../../core/context.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import type { RestoreSource } from './fence.ts';
 import unpackSnapshot from './unpack-snapshot.sh';
 
@@ -48,7 +48,7 @@ async function spread(ctx: Context, fleet: Fleet, source: Source, names: readonl
   const unpacked = await where(label === undefined ? [] : members, async (machine) => {
     const archive = `${fleet.spec.etcd.snapshots.directory}/${basename(label?.archive ?? '')}`;
     await makeWorkDirectory(ctx, machine);
-    await machine.exec(ctx, ['sh', '-c', UNPACK_SCRIPT, 'unpack', archive, sha256], { timeoutMs: RESTORE_DEADLINE_MS });
+    await runScript(ctx, machine, UNPACK_SCRIPT, [archive, sha256], { timeoutMs: RESTORE_DEADLINE_MS });
   });
   const upload = (machine: Machine) => uploadSnapshot(ctx, machine, snapshotPath);
   const holders = unpacked.length > 0 ? unpacked : await where(members.slice(0, 1), upload);

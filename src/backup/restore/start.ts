@@ -34,7 +34,7 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { recordAfterChange, recordObject } from '../../node/cluster-record.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes, isNode, loadBalancers } from '../../spec/types.ts';
@@ -190,16 +190,13 @@ async function checkEndpoints(ctx: Context, tools: Toolbox): Promise<void> {
   });
 }
 
-const SANDBOXES_SCRIPT = renderScript(podSandboxes);
-
 async function checkPods(ctx: Context, tools: Toolbox, nodes: readonly string[]): Promise<void> {
   const condition = 'the API lists exactly the pods that run';
   await waitFor(ctx, { condition, deadlineMs: PODS_DEADLINE_MS, intervalMs: 2_000 }, async () => {
     const pods = await readPodIdentities(await tools.kube(ctx));
     const problems = await Promise.all(
       nodes.map(async (node) => {
-        const argv = ['sh', '-c', SANDBOXES_SCRIPT];
-        const { stdout } = await tools.fleet.machine(node).exec(ctx, argv, { timeoutMs: 30_000 });
+        const { stdout } = await runScript(ctx, tools.fleet.machine(node), podSandboxes, [], { timeoutMs: 30_000 });
         return podMismatches(node, pods, stdout.split('\n').filter(Boolean));
       }),
     );

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: unpack-snapshot
 # Takes the snapshot out of a backup, if the machine has both the backup and its key. Arguments: the archive, the
 # snapshot's SHA-256. A failure leaves no file.
 set -eu

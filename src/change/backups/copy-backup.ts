@@ -23,7 +23,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { SuccessfulBackup } from '../../node/facts/facts.ts';
 import { DEFAULT_THRESHOLDS } from '../../node/kubelet/disk-thresholds.ts';
 import { BACKUP_STATE_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import { retentionSeconds } from '../../spec/syntax.ts';
 import { controlPlanes } from '../../spec/types.ts';
 import { isOperatorHost } from '../machine/boot.ts';
@@ -111,8 +111,8 @@ async function copyTo(ctx: Context, fleet: Fleet, original: Original, place: str
   const { directory } = fleet.spec.etcd.snapshots;
   const remote = fleet.machine(place);
   const path = `${directory}/${label.archive}`;
-  const prepare = ['sh', '-c', PREPARE_COPY_SCRIPT, 'prepare-copy', directory, label.archive, `${label.sizeBytes}`];
-  const isPresent = (await remote.exec(ctx, prepare)).stdout.trim() === 'present';
+  const args = [directory, label.archive, `${label.sizeBytes}`];
+  const isPresent = (await runScript(ctx, remote, PREPARE_COPY_SCRIPT, args)).stdout.trim() === 'present';
   if (!isPresent) {
     const scratch = await createScratchDir(workDir(), 'copied');
     try {

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: prepare-backup-copy
 # Prepares a control plane for the copy of a backup. Arguments: directory, archive, its size in bytes.
 # Prints `present` if the archive is there already, as in a directory that the control planes share.
 set -eu

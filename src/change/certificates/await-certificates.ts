@@ -5,7 +5,7 @@ import { readServingFacts } from '../../cluster/certificates/served.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { libraryCall } from '../../node/scripts/script.ts';
+import { libraryCall, runScript } from '../../node/scripts/script.ts';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { servedPort } from '../../pki/inventory.ts';
 import { apiServerTarget, NEEDS_RESTART_TO_RELOAD, type ServingPort, servingPorts } from '../../pki/serving.ts';
@@ -65,7 +65,7 @@ async function reconnectToKubelets(
   const client = leaves.find(({ path }) => path.endsWith('/apiserver-kubelet-client.crt'));
   const server = apiServerTarget(served);
   if (client === undefined || server === undefined) return;
-  await remote.exec(ctx, ['sh', '-c', RECONNECT_SCRIPT, 'reconnect', client.path, server, node]);
+  await runScript(ctx, remote, RECONNECT_SCRIPT, [client.path, server, node]);
 }
 
 async function readCertificates(

@@ -8,7 +8,7 @@ import { lastLine } from '../../core/text.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import approveScript from '../../node/control-plane/approve-kubelet-serving-certificates.sh';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { daysLeftByPath } from '../../pki/inspect.ts';
 import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -75,8 +75,7 @@ async function approveOpen(
   kube: KubeClient,
   items: readonly V1CertificateSigningRequest[],
 ): Promise<string> {
-  const argv = ['sh', '-c', renderScript(approveScript), 'approve', 'judge'];
-  const { stdout, stderr } = await host.exec(ctx, argv, { stdin: JSON.stringify({ items }) });
+  const { stdout, stderr } = await runScript(ctx, host, approveScript, ['judge'], { stdin: JSON.stringify({ items }) });
   const validNames = stdout.split('\n');
   await Promise.all(
     items.filter(({ metadata }) => validNames.includes(metadata?.name ?? '')).map((item) => approveRequest(kube, item)),

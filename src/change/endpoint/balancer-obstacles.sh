@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: balancer-obstacles
 # Prints what is in the way of quorate's load balancer: `owner WHAT`, `program NAME`, `port PORT PROGRAM` and
 # `address IP MAC`, separated by tabs. Arguments: new virtual IPs, then ports, each list one argument. Without ports,
 # only the addresses are checked.

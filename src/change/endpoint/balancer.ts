@@ -5,13 +5,14 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/network/host-port.ts';
 import { throwObstacles } from '../../core/obstacles.ts';
+import { parseRows } from '../../core/processes/script.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { installPackages } from '../../machines/packages/packages.ts';
 import { pathsOf } from '../../node/catalogue.ts';
 import { haproxy } from '../../node/load-balancers/haproxy.ts';
 import { keepalived } from '../../node/load-balancers/keepalived.ts';
 import { HAPROXY_STATS_SOCKET } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { balancerHosts, servedAddresses } from '../../spec/network/previous-endpoints.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -26,7 +27,6 @@ import balancerObstacles from './balancer-obstacles.sh';
 const PACKAGES = ['haproxy', 'keepalived', 'socat'];
 /** Suggested when the endpoint's port is taken. */
 const SPARE_PORTS = [9443, 7443, 16443];
-const OBSTACLES_SCRIPT = renderScript(balancerObstacles);
 
 /** Running instances of keepalived come first: a new one that they do not know as a peer would take the virtual IP. */
 export function hostBalancerSteps(spec: ClusterSpec, observed: Observed, hosts: readonly SeenMachine[]): Step[] {
@@ -98,9 +98,9 @@ export async function refuseObstacles(ctx: Context, fleet: Fleet, observed: Obse
   if (vips.length + ports.length === 0) return;
   const asked = ports.length === 0 ? [] : [...ports, ...SPARE_PORTS];
   const found = await mapLimit(seenMachines(observed, balancerHosts(spec)), 8, async ({ machine }) => {
-    const argv = ['sh', '-c', OBSTACLES_SCRIPT, 'obstacles', vips.join(' '), [...new Set(asked)].join(' ')];
-    const { stdout } = await fleet.machine(machine.name).exec(ctx, argv);
-    return stdout.split('\n').flatMap((line) => (line === '' ? [] : [[machine.name, ...line.split('\t')]]));
+    const args = [vips.join(' '), [...new Set(asked)].join(' ')];
+    const { stdout } = await runScript(ctx, fleet.machine(machine.name), balancerObstacles, args);
+    return parseRows(stdout).map((row) => [machine.name, ...row]);
   });
   const records = found
     .flat()

@@ -8,7 +8,7 @@ import { hostPort } from '../../core/network/host-port.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf } from '../../node/facts/layout.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { NODE_BALANCER } from '../../spec/network/node-api.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { checkConnected } from '../load-balancers/api-connections.ts';
@@ -30,7 +30,6 @@ import { clearPending, markPending } from './marks.ts';
 import { verifyOrRollBack } from './rollback.ts';
 import setServerScript from './set-server.sh';
 
-const SET_SERVER = renderScript(setServerScript);
 /** A kubelet renews its Lease as it starts, and restarts a static pod after up to 40 s. */
 const RESTART_DEADLINE_MS = 120_000;
 /** A tenth of the machines change at the same time. No pod is disturbed. */
@@ -80,7 +79,7 @@ function stepsOf(
 }
 
 async function setServer(ctx: Context, machine: Machine, path: string, from: string, to: string): Promise<void> {
-  await machine.exec(ctx, ['sh', '-c', SET_SERVER, 'set-server', path, from, to]);
+  await runScript(ctx, machine, setServerScript, [path, from, to]);
 }
 
 async function moveReader(

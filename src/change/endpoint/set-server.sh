@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: set-server
 # Replaces the URL of a server in a kubeconfig, with one rename. Arguments: the file, the old URL, the new URL.
 set -eu
 file=$(readlink -f -- "$1")

@@ -10,6 +10,7 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { defragmentScript } from '../../node/jobs/defragmentation.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 
@@ -30,9 +31,9 @@ export async function defragMember(ctx: Context, tools: Toolbox, machine: Machin
   // The gate allows restarting an unreachable member, but defragmenting needs a member that responds.
   await awaitSpare(ctx, spec, remote);
   const before = await readMember(ctx, spec, remote);
-  const argv = ['sh', '-c', defragmentScript(spec), 'defragment-etcd', machine.name];
   // The script may wait that long for the rewrite, and again until the member has caught up.
-  const { stdout } = await remote.exec(ctx, argv, { timeoutMs: 2 * LARGE_REQUEST_OPTIONS.timeoutMs });
+  const options = { timeoutMs: 2 * LARGE_REQUEST_OPTIONS.timeoutMs };
+  const { stdout } = await runScript(ctx, remote, defragmentScript(spec), [machine.name], options);
   const after = await readMember(ctx, spec, remote);
   const sizes = { beforeBytes: before.sizeBytes, afterBytes: after.sizeBytes };
   return { name: machine.name, id: before.id, ...sizes, durationMs: Number(stdout) };

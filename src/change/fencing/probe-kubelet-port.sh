@@ -1,4 +1,5 @@
 #!/bin/bash
+# name: probe-kubelet-port
 # Connects and waits for a response: the kubelet replies to plain HTTP with an error. Arguments: address, port.
 # shellcheck shell=bash
 exec 3<> "/dev/tcp/$1/$2" || exit

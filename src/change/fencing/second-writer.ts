@@ -11,6 +11,7 @@ import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { INLINE_DISKS } from '../../node/addons/eviction/sole-writers.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { Declared } from '../plan/irreversible.ts';
 import { cutPower } from './fence-node.ts';
 import hardwareId from './hardware-id.sh';
@@ -68,7 +69,7 @@ export async function isSameHardware(
   nodes: readonly NodeHardware[],
 ): Promise<boolean> {
   const node = nodes.find((one) => one.name === name);
-  const { stdout } = await fleet.machine(name).exec(ctx, ['sh', '-c', hardwareId]);
+  const { stdout } = await runScript(ctx, fleet.machine(name), hardwareId);
   const [bootId, systemUuid] = stdout.toLowerCase().split('\n');
   // Cheap boards and cloned VMs share one UUID.
   const [owner, ...others] = nodes.filter((one) => systemUuid && one.systemUuid.toLowerCase() === systemUuid);

@@ -13,6 +13,7 @@ import { scaled, timeoutSignal } from '../../core/time/time-factor.ts';
 import { sleep, throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { KUBELET_PORT } from '../../spec/network/ports.ts';
 import probeKubeletPortScript from './probe-kubelet-port.sh';
 
@@ -168,16 +169,8 @@ async function probeKubeletPort(
   address: string,
   seconds: number,
 ): Promise<'responds' | 'accepts' | 'no-reply' | undefined> {
-  const argv = [
-    'timeout',
-    String(scaled(seconds)),
-    'bash',
-    '-c',
-    probeKubeletPortScript,
-    'connect',
-    address,
-    `${KUBELET_PORT}`,
-  ];
+  const probe = scriptArgv(probeKubeletPortScript, [address, `${KUBELET_PORT}`]);
+  const argv = ['timeout', String(scaled(seconds)), ...probe];
   try {
     const options = { allowFailure: true, timeoutMs: ASK_DEADLINE_MS };
     const { exitCode, stdout, stderr } = await plane.exec(ctx, argv, options);

@@ -3,7 +3,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { RenderedFile } from '../../node/file.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import checkCandidate from './check-candidate.sh';
 
 /** Candidates are tested below this directory. It is empty after a reboot. */
@@ -11,8 +11,6 @@ const CANDIDATES_DIR = '/run/quorate/candidates';
 /** A check takes under a second, but may query a slow DNS server. */
 const CHECK_TIMEOUT_MS = 30_000;
 const MAX_LINES = 12;
-
-const CHECK_SCRIPT = renderScript(checkCandidate);
 
 /** Writes only candidates. Throws CONFIG_REJECTED with the program's own message. */
 export async function validateCandidates(
@@ -32,14 +30,8 @@ export async function validateCandidates(
 async function testOne(ctx: Context, machine: Machine, { path, check = [] }: RenderedFile): Promise<void> {
   const candidate = candidateOf(path);
   const argv = check.map((word) => (word === '{}' ? candidate : word));
-  const { exitCode, stdout, stderr } = await machine.exec(
-    ctx,
-    ['sh', '-c', CHECK_SCRIPT, 'check', candidate, ...argv],
-    {
-      allowFailure: true,
-      timeoutMs: CHECK_TIMEOUT_MS,
-    },
-  );
+  const options = { allowFailure: true, timeoutMs: CHECK_TIMEOUT_MS };
+  const { exitCode, stdout, stderr } = await runScript(ctx, machine, checkCandidate, [candidate, ...argv], options);
   if (exitCode === 0) return;
   const lines = `${stderr}\n${stdout}`.replaceAll(candidate, path).split('\n').filter(Boolean);
   const words = lines.slice(-MAX_LINES).join('\n') || `no output, exit code ${exitCode}`;

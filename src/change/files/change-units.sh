@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: change-units
 # Arguments: whether unit files changed, then units to restart, to reload, and to enable and start, each list one
 # argument.
 # shellcheck disable=SC2086 # lists

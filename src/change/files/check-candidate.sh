@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: check-candidate
 # Tests a configuration file with the program that reads it, if that is installed. Arguments: the file, argv.
 candidate=$1
 shift

@@ -8,7 +8,7 @@ import type { Drift, WatchedFile } from '../../node/component.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step, Target } from '../plan/step.ts';
 import { validateCandidates } from './candidates.ts';
@@ -167,8 +167,7 @@ export async function applyFileGroupDiff(ctx: Context, machine: Machine, work: C
   const hasUnits = work.hasUnreadUnits ?? changed.some(isUnitFile);
   const lists = [restarts, reloads, idle].map((units) => units.join(' '));
   if (hasUnits || lists.some((list) => list !== '')) {
-    const argv = ['sh', '-c', UNITS_SCRIPT, 'units', hasUnits ? 'yes' : 'no', ...lists];
-    await machine.exec(ctx, argv, { timeoutMs: 180_000 });
+    await runScript(ctx, machine, changeUnits, [hasUnits ? 'yes' : 'no', ...lists], { timeoutMs: 180_000 });
   }
   // Last, because the units above may have used the retired files until now.
   if (work.retired) await removeObsoleteFiles(ctx, machine, work.retired);
@@ -179,13 +178,9 @@ export async function removeObsoleteFiles(
   machine: Machine,
   { units, paths }: ObsoleteFiles,
 ): Promise<void> {
-  const argv = ['sh', '-c', RETIRE_SCRIPT, 'retire', units.join(' '), ...paths, ...paths.map(writtenCopyPath)];
-  await machine.exec(ctx, argv, { timeoutMs: 60_000 });
+  const args = [units.join(' '), ...paths, ...paths.map(writtenCopyPath)];
+  await runScript(ctx, machine, retireUnits, args, { timeoutMs: 60_000 });
 }
-
-const RETIRE_SCRIPT = renderScript(retireUnits);
-
-const UNITS_SCRIPT = renderScript(changeUnits);
 
 function titleOf(group: ManagedFiles, { changed, idle, restarts, reloads, retired }: Changes): string {
   const files = `${changed.length} ${changed.length === 1 ? 'file' : 'files'}`;

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: retire-units
 # Arguments: units as one argument, then paths to remove.
 set -eu
 . lib/delete.sh

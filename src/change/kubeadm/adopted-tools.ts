@@ -13,7 +13,7 @@ import { textFile } from '../../node/file.ts';
 import { ADDED_PACKAGES_PATH, TOOLS_STAMP_PATH } from '../../node/host/adoption.ts';
 import { TOOLS_DIR } from '../../node/paths.ts';
 import missingCommandsScript from '../../node/scripts/missing-commands.sh';
-import { renderScript } from '../../node/scripts/script.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { nearestRelease } from '../../spec/versions/releases.ts';
 import { isFileOutdated } from '../files/managed-files.ts';
 import type { Step } from '../plan/step.ts';
@@ -23,7 +23,6 @@ import { hasUnfinishedUpgrade } from './machines.ts';
 import copyTools from './scripts/copy-etcd-tools.sh';
 
 const ETCD_TOOLS = ['etcdctl', 'etcdutl'];
-const COPY_SCRIPT = renderScript(copyTools);
 
 const hasTimers: Placement['has'] = (...place) => PLACEMENTS.caHosts.has(...place) || PLACEMENTS.members.has(...place);
 
@@ -43,7 +42,7 @@ function hasDpkg({ facts }: NodeInput): boolean {
 export async function requireCommands(ctx: Context, remote: Machine, input: NodeInput): Promise<void> {
   const needed = hasDpkg(input) ? [] : neededPackages(input);
   if (needed.length === 0) return;
-  const missing = await linesOf(ctx, remote, ['sh', '-c', missingCommandsScript, 'commands', ...needed]);
+  const missing = await linesOf(ctx, remote, scriptArgv(missingCommandsScript, needed));
   if (missing.length === 0) return;
   const text = `${remote.name} lacks ${missing.join(', ')}, and quorate installs no packages on ${input.facts.os.name}`;
   throw new QuorateError('HOST_PACKAGES_MISSING', text, {
@@ -93,7 +92,7 @@ export function etcdToolSteps(input: NodeInput): readonly Step[] {
           : 'etcd has another version',
       run: async (ctx, tools) => {
         const remote = tools.fleet.machine(machine.name);
-        const missing = await linesOf(ctx, remote, ['sh', '-c', COPY_SCRIPT, 'copy-tools', ...ETCD_TOOLS]);
+        const missing = await linesOf(ctx, remote, scriptArgv(copyTools, ETCD_TOOLS));
         if (missing.length > 0) await uploadTools(ctx, tools, input, missing);
         await remote.writeFiles(ctx, [stamp]);
       },

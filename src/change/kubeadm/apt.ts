@@ -3,11 +3,12 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { aptInstall } from '../../core/package-hints.ts';
+import { parseRows } from '../../core/processes/script.ts';
 import { type AptProblem, repositoryProblem } from '../../machines/apt/repositories.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Layout } from '../../node/facts/layout.ts';
 import { KUBEADM_STAGE_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript, scriptArgv } from '../../node/scripts/script.ts';
 import { readFiles, runWithFiles, type TextFile } from './host.ts';
 import aptScript from './scripts/apt.sh';
 import describeScript from './scripts/describe-software.sh';
@@ -53,9 +54,9 @@ export async function describeSoftware(
   { programs }: Layout,
 ): Promise<Software> {
   const paths = Object.values(programs).map(({ path }) => path);
-  const { stdout } = await host.exec(ctx, ['sh', '-c', describeScript, 'describe', unit, ...paths]);
-  const records = [...new Set(stdout.split('\n'))].map((line) => line.split('\t'));
-  const of = (...kinds: readonly string[]) => records.filter(([kind = '']) => kinds.includes(kind));
+  const { stdout } = await runScript(ctx, host, describeScript, [unit, ...paths]);
+  const rows = parseRows([...new Set(stdout.split('\n'))].join('\n'));
+  const of = (...kinds: readonly string[]) => rows.filter(([kind = '']) => kinds.includes(kind));
   return {
     packages: of('package').map(([, group, name = '', version = '', want]) => ({
       group: group as Group,
@@ -79,8 +80,6 @@ export async function describeSoftware(
 /** What apt says of a package whose repository it could not read, too. */
 const NOT_LISTED =
   /^E: (Version .* was not found|Unable to locate|Can't (find a source|select)|.* no installation cand)/m;
-/** Of a command that fails, runWithFiles keeps only the last lines. */
-const WITH_WHOLE_OUTPUT = ['sh', '-c', reportAptExitScript, 'apt'];
 
 /** `lacks`: whether the output shows that something is not in the package lists. */
 async function runApt(
@@ -91,17 +90,9 @@ async function runApt(
   { hold = '', target = '', lacks = (output: string): boolean => NOT_LISTED.test(output) } = {},
 ): Promise<{ readonly output: string; readonly problem?: AptProblem }> {
   const files = sources.map((file) => ({ ...file, path: `root${file.path}` }));
-  const argv = [
-    ...WITH_WHOLE_OUTPUT,
-    'env',
-    `HOLD=${hold}`,
-    `TARGET=${target}`,
-    'sh',
-    '-c',
-    APT_SCRIPT,
-    'apt',
-    ...args,
-  ];
+  const apt = ['env', `HOLD=${hold}`, `TARGET=${target}`, ...scriptArgv(APT_SCRIPT, args)];
+  // Of a command that fails, runWithFiles keeps only the last lines.
+  const argv = scriptArgv(reportAptExitScript, apt);
   const whole = ctx.redactor.redact(await runWithFiles(ctx, host, 'apt-get', argv, files));
   const output = whole.replace(/^update: .*\n?/gm, '').trim();
   const hint = `fix apt's error, then run the same command again: quorate machine shell ${host.name}`;

@@ -14,6 +14,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import type { Layout } from '../../node/facts/layout.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { isNode } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions/versions.ts';
 import type { Comparison, KubeadmDifference, NodeChanges, Obstacle, Survey } from './comparison.ts';
@@ -129,13 +130,8 @@ async function obstaclesOn(ctx: Context, node: NodeState, { cluster }: KubeadmCo
   else if (parseVersion(versionOf(node) ?? '') === undefined)
     add(`the image ${imageOf(node.running['kube-apiserver'])} names no version`, 'use an image with a version tag');
   const names = ['ca.key', 'front-proxy-ca.key', 'sa.key', ...(cluster.etcd?.external ? [] : ['etcd/ca.key'])];
-  const { stdout } = await host.exec(ctx, [
-    'sh',
-    '-c',
-    missingFilesScript,
-    'keys',
-    ...names.map((name) => `${layout.pkiDir}/${name}`),
-  ]);
+  const keys = names.map((name) => `${layout.pkiDir}/${name}`);
+  const { stdout } = await runScript(ctx, host, missingFilesScript, keys);
   for (const path of stdout.split('\n').filter(Boolean))
     add(`${path} is missing, so kubeadm cannot sign certificates`, `copy the key to ${path} on ${host.name}`, path);
   return found;

@@ -3,7 +3,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { packFiles } from '../../core/formats/tar.ts';
 import type { FileContent, Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { syncOrWarn } from '../machine/sync-machines.ts';
 import awaitUnlockedScript from './scripts/await-unlocked.sh';
@@ -17,7 +17,6 @@ export const KUBELET_CONFIG_PATH = `${KUBELET_DIR}/config.yaml`;
 
 /** kubeadm waits up to five minutes for each of four static pods. */
 const KUBEADM_DEADLINE_MS = 25 * 60_000;
-const WITH_FILES_SCRIPT = renderScript(withFiles);
 
 export interface TextFile extends FileContent {
   /** Bytes as Latin-1, so that any content survives an edit. */
@@ -42,7 +41,7 @@ export function textFile(path: string, text: string, mode = 0o600): TextFile {
 
 /** The files at and below `paths`. Missing paths are left out. */
 export async function readFiles(ctx: Context, host: Machine, paths: readonly string[]): Promise<readonly TextFile[]> {
-  const files = parseFiles((await host.exec(ctx, ['sh', '-c', readScript, 'read-files', ...paths])).stdout);
+  const files = parseFiles((await runScript(ctx, host, readScript, paths)).stdout);
   return [...new Map(files.map((file) => [file.path, file])).values()];
 }
 
@@ -63,7 +62,7 @@ export async function runWithFiles(
 ): Promise<string> {
   const stdin = await packFiles(files.map((file) => ({ name: file.path, content: bytesOf(file), mode: 0o600 })));
   const options = { stdin, timeoutMs: KUBEADM_DEADLINE_MS, allowFailure: true };
-  const result = await host.exec(ctx, ['sh', '-c', WITH_FILES_SCRIPT, 'with-files', ...argv], options);
+  const result = await runScript(ctx, host, withFiles, argv, options);
   if (result.exitCode === 0) return result.stdout;
   const reason = result.timedOut ? 'timed out' : ctx.redactor.redact(errorLines(result.stderr));
   throw new QuorateError('COMMAND_FAILED', `${what} failed on ${host.name}: ${reason}`, {
@@ -81,8 +80,7 @@ function errorLines(output: string): string {
 
 /** Waits for a kubeadm that an interrupted run has left running. */
 export async function awaitKubeadm(ctx: Context, host: Machine): Promise<void> {
-  const argv = ['sh', '-c', awaitUnlockedScript, 'await-unlocked', KUBERNETES_DIR];
-  await host.exec(ctx, argv, { timeoutMs: KUBEADM_DEADLINE_MS });
+  await runScript(ctx, host, awaitUnlockedScript, [KUBERNETES_DIR], { timeoutMs: KUBEADM_DEADLINE_MS });
 }
 
 /** Only one runs on a host at a time. Throws COMMAND_FAILED. */

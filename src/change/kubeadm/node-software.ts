@@ -8,7 +8,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import runInShellScript from '../../node/scripts/run-in-shell.sh';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { copyProgram } from '../software/transfer/programs.ts';
 import {
   describeSoftware,
@@ -24,8 +24,6 @@ import { readFiles, type TextFile, writeFiles } from './host.ts';
 import type { Model } from './machines.ts';
 import { socketOf } from './render.ts';
 import startScript from './scripts/start-software.sh';
-
-const START_SCRIPT = renderScript(startScript);
 
 export interface SoftwareWork {
   /** As apt.sh takes them. */
@@ -50,9 +48,8 @@ export async function programVersion(
     : path.endsWith('kubectl')
       ? ['version', '--client']
       : ['version', '-o', 'short'];
-  const { stdout } = await host.exec(ctx, ['sh', '-c', runInShellScript, 'version', path, ...args], {
-    allowFailure: true,
-  });
+  const options = { allowFailure: true };
+  const { stdout } = await runScript(ctx, host, runInShellScript, [path, ...args], options);
   return /v\d+\.\d+\.\d+\S*/.exec(stdout)?.[0];
 }
 
@@ -211,5 +208,5 @@ export async function installSoftware(
     socketOf(layout).replace('unix://', ''),
     work.hasNewRuntime ? 'restart' : 'start',
   ];
-  await host.exec(ctx, ['sh', '-c', START_SCRIPT, 'start', ...args, ...kernel], { timeoutMs: 180_000 });
+  await runScript(ctx, host, startScript, [...args, ...kernel], { timeoutMs: 180_000 });
 }

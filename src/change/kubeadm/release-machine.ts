@@ -15,7 +15,7 @@ import {
   TEXTFILE_METRICS_DIR,
   TOOLS_DIR,
 } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import { identityOf, type Part } from '../../spec/owners.ts';
 import { loadBalancers } from '../../spec/types.ts';
 import script from './scripts/release-machine.sh';
@@ -60,8 +60,9 @@ async function run(ctx: Context, fleet: Fleet, name: string, mode: 'check' | 'st
   const { spec } = fleet;
   // keepalived asks HAProxy through socat.
   const kept = loadBalancers(spec).some((one) => one.name === name) ? 'socat' : '';
-  const argv = ['sh', '-c', SCRIPT, 'release', mode, identityOf(spec)?.id ?? '', spec.etcd.snapshots.directory, kept];
-  const result = await fleet.machine(name).exec(ctx, argv, { timeoutMs: DEADLINE_MS, allowFailure: true });
+  const args = [mode, identityOf(spec)?.id ?? '', spec.etcd.snapshots.directory, kept];
+  const options = { timeoutMs: DEADLINE_MS, allowFailure: true };
+  const result = await runScript(ctx, fleet.machine(name), SCRIPT, args, options);
   if (result.exitCode === 0) return result.stdout;
   if (result.exitCode === FOREIGN) {
     const hint = 'check its address in cluster.yaml';

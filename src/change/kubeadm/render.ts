@@ -6,6 +6,7 @@ import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf, type Layout } from '../../node/facts/layout.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { documents, type Json, type KubeadmConfig, NAMESPACE, parseObject } from './config.ts';
 import { containersOf, type Objects, STATIC_PODS, splitImage } from './differences.ts';
 import {
@@ -19,7 +20,7 @@ import {
   type TextFile,
   textFile,
 } from './host.ts';
-import renderScript from './scripts/render.sh';
+import script from './scripts/render.sh';
 
 /** kubeadm applies this file to the kubelet's configuration after the patches. */
 const INSTANCE_CONFIG_PATH = `${KUBELET_DIR}/instance-config.yaml`;
@@ -119,7 +120,7 @@ export async function render(
     ...node.patches.map((file) => ({ ...file, path: `patches/${posix.relative(PATCHES_DIR, file.path)}` })),
     ...(instanceConfig ? [{ ...instanceConfig, path: 'patches/~/kubeletconfiguration.yaml' }] : []),
   ];
-  const argv = ['sh', '-c', renderScript, 'render', node.kubeadm, node.isControlPlane ? 'control-plane' : 'worker'];
+  const argv = scriptArgv(script, [node.kubeadm, node.isControlPlane ? 'control-plane' : 'worker']);
   const files = parseFiles(await runWithFiles(ctx, host, "kubeadm's dry run", argv, inputs));
   const objects: Objects = {};
   let corefile: string | undefined;

@@ -3,7 +3,7 @@ import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Layout } from '../../node/facts/layout.ts';
 import { KNOWN_DIRECTORY_ENTRIES } from '../../node/host/known-entries.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../node/scripts/script.ts';
 import { KUBELET_DIR, runWithFiles } from './host.ts';
 import { socketOf } from './render.ts';
 import resetScript from './scripts/reset-node.sh';
@@ -24,12 +24,6 @@ export async function resetNode(
   const known = [KUBELET_DIR, rootDir].map((path) => `${path} ${KNOWN_DIRECTORY_ENTRIES[KUBELET_DIR]}`);
   const script = renderScript(resetScript, { KNOWN_ENTRIES: [...new Set(known)].join('\n') });
   const places = [socketOf(layout), rootDir, pkiDir, member?.dataDir ?? '', member?.walDir ?? ''];
-  const output = await runWithFiles(
-    ctx,
-    host,
-    'the reset',
-    ['sh', '-c', script, 'reset', kubeadm, ...places, ...more],
-    [],
-  );
+  const output = await runWithFiles(ctx, host, 'the reset', scriptArgv(script, [kubeadm, ...places, ...more]), []);
   return [...output.matchAll(/^kept\t(.+)$/gm)].map(([, path = '']) => path);
 }

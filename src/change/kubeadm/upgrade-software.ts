@@ -11,6 +11,7 @@ import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { InstalledProgram, Layout } from '../../node/facts/layout.ts';
 import { KUBEADM_STAGE_DIR, UPGRADING_PATH } from '../../node/paths.ts';
 import { deleteCommand } from '../../node/scripts/delete.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { putProgram } from '../software/transfer/programs.ts';
 import { type Need, requireRoom } from '../software/transfer/room.ts';
@@ -153,7 +154,7 @@ export async function stageSoftware(
       );
   }
   if ((await programVersion(ctx, host, STAGED_KUBEADM)) !== version)
-    await host.exec(ctx, ['sh', '-c', replaceBinaryScript, 'install', stagedPath('kubeadm', version), STAGED_KUBEADM]);
+    await runScript(ctx, host, replaceBinaryScript, [stagedPath('kubeadm', version), STAGED_KUBEADM]);
 }
 
 /** The kubelet keeps its version until it restarts. */
@@ -171,5 +172,5 @@ export async function installVersion(
     await installWithApt(ctx, host, packages, held);
   }
   for (const { name, path } of programs.filter((program) => program.package === undefined))
-    await host.exec(ctx, ['sh', '-c', replaceBinaryScript, 'install', stagedPath(name, version), path]);
+    await runScript(ctx, host, replaceBinaryScript, [stagedPath(name, version), path]);
 }

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: move-manifests
 # Stops or starts the static pods of a control plane, except etcd. Argument: `aside`, `back` or `delete`.
 set -eu
 for name in kube-apiserver kube-controller-manager kube-scheduler; do

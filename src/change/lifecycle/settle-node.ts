@@ -8,6 +8,7 @@ import { isEvictedByTaints } from '../../cluster/pods/tolerations.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/kubelet/node-labels.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { BOOTSTRAP_KUBELET_CONF_PATH, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { MachineSpec, Taint } from '../../spec/types.ts';
 import { taintEvictionLines } from '../applications/explain-drain.ts';
@@ -120,8 +121,8 @@ function tokenSteps(machine: MachineSpec, observed: Observed): Step[] {
       why: 'the kubelet has a certificate of its own',
       isImplied: 'follow-up',
       run: async (ctx, { fleet }) => {
-        const argv = ['sh', '-c', removeBootstrapConfigScript, 'sh', KUBELET_CONF_PATH, BOOTSTRAP_KUBELET_CONF_PATH];
-        await fleet.machine(machine.name).exec(ctx, argv);
+        const args = [KUBELET_CONF_PATH, BOOTSTRAP_KUBELET_CONF_PATH];
+        await runScript(ctx, fleet.machine(machine.name), removeBootstrapConfigScript, args);
       },
     },
   ];

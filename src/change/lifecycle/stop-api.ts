@@ -8,7 +8,7 @@ import { sleep, waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import { STOPPED_MANIFEST_PREFIX } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { servesApi } from '../../spec/types.ts';
 import { awaitStopped, killProgram } from '../machine/processes.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
@@ -30,7 +30,7 @@ export function hasStoppedManifests(facts: MachineFacts | undefined): boolean {
 }
 
 async function move(ctx: Context, remote: Machine, where: 'aside' | 'back' | 'delete'): Promise<void> {
-  await remote.exec(ctx, ['sh', '-c', renderScript(moveManifests), 'move-manifests', where]);
+  await runScript(ctx, remote, moveManifests, [where]);
 }
 
 /** With `aside`, the manifests stay on the machine, and restartApi undoes this. */

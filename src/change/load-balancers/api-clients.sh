@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: api-clients
 # Prints who uses some addresses of the API on this machine and in its pods. Arguments: the addresses, as host:port.
 # Records, separated by tabs: `resolved ADDRESS IP:PORT`, `file ADDRESS PATH`, `socket LOCAL PEER PROGRAM POD_UID`.
 set -eu

@@ -1,10 +1,9 @@
 // Lists the processes and files that use an address of the API on one machine (api-clients.sh).
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import apiClients from './api-clients.sh';
 
-const SCRIPT = renderScript(apiClients);
 /** The kernel cuts the names of programs after this many characters. */
 const NAME_LENGTH = 15;
 
@@ -21,13 +20,11 @@ export interface MachineUse {
 }
 
 export async function readUse(ctx: Context, machine: Machine, addresses: readonly string[]): Promise<MachineUse> {
-  const { stdout } = await machine.exec(ctx, ['sh', '-c', SCRIPT, 'api-clients', ...addresses]);
-  const records = stdout.split('\n').map((line) => line.split('\t'));
-  const of = (kind: string) => records.filter(([first]) => first === kind);
+  const { records } = await runScript(ctx, machine, apiClients, addresses);
   return {
-    resolved: of('resolved').map(([, address = '', target = '']) => ({ address, target })),
-    files: of('file').map(([, address = '', path = '']) => ({ address, path })),
-    sockets: of('socket').map(([, local = '', peer = '', program = '', podUid = '']) => ({
+    resolved: records('resolved').map(([address = '', target = '']) => ({ address, target })),
+    files: records('file').map(([address = '', path = '']) => ({ address, path })),
+    sockets: records('socket').map(([local = '', peer = '', program = '', podUid = '']) => ({
       local,
       peer,
       program,

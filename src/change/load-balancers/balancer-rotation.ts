@@ -8,7 +8,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { runsThere } from '../../node/component.ts';
 import { nodeBalancer, otherServers } from '../../node/load-balancers/node-balancer.ts';
 import { HAPROXY_STATS_SOCKET, NODE_BALANCER_SOCKET } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { loadBalancers } from '../../spec/types.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import tellHaproxy from './tell-haproxy.sh';
@@ -72,9 +72,8 @@ async function tell(
   servers: readonly string[],
   commands: readonly string[],
 ): Promise<void> {
-  const script = renderScript(tellHaproxy, { SOCKETS: sockets.join(' ') });
   try {
-    await host.exec(ctx, ['sh', '-c', script, 'rotation', servers.join(' '), ...commands], { timeoutMs: 10_000 });
+    await runScript(ctx, host, tellHaproxy, [sockets.join(' '), servers.join(' '), ...commands], { timeoutMs: 10_000 });
   } catch (error) {
     if (ctx.signal.aborted) throw error;
     ctx.emit('note', {

@@ -8,6 +8,7 @@ import { hasCode } from '../../core/errors.ts';
 import { sleep, waitFor } from '../../core/time/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import {
   externalDetectionSeconds,
   MIN_SHUTDOWN_DELAY_SECONDS,
@@ -110,7 +111,7 @@ export async function leaveBalancer(
 export async function terminateApiServer(ctx: Context, remote: Machine): Promise<void> {
   const server = await runningApiServer(ctx, remote);
   if (server === undefined) return;
-  await remote.exec(ctx, ['sh', '-c', terminateScript, 'kill', server.pid], { allowFailure: true });
+  await runScript(ctx, remote, terminateScript, [server.pid], { allowFailure: true });
   if (server.delaySeconds === 0) return;
   ctx.emit('note', { text: `${remote.name}: its API server serves for another ${server.delaySeconds} s` });
   await sleep(server.delaySeconds * 1000, ctx);

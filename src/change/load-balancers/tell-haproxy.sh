@@ -1,9 +1,9 @@
-#!/bin/sh
-# Arguments: names of servers as one argument, then commands of HAProxy's runtime API with % in place of a name.
-servers=$1
-shift
+# name: tell-haproxy
+# Arguments: sockets, names of servers, then commands of HAProxy's runtime API with % in place of a name.
+sockets=$1 servers=$2
+shift 2
 status=0
-for socket in $SOCKETS; do
+for socket in $sockets; do
   [ -S "$socket" ] || continue
   for server in $servers; do
     for command in "$@"; do

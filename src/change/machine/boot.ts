@@ -8,7 +8,7 @@ import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../../machines/systemd.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import isOperatorHostScript from './is-operator-host.sh';
 import readBootScript from './read-boot.sh';
@@ -20,7 +20,7 @@ const BOOT_DEADLINE_MS = 900_000;
 const USUAL_BOOT_MS = 600_000;
 const ASK_DEADLINE_MS = 15_000;
 
-const READ_BOOT = renderScript(readBootScript) + SHUTDOWN_CHECK_SCRIPT;
+const READ_BOOT = readBootScript + SHUTDOWN_CHECK_SCRIPT;
 
 export interface Boot {
   readonly id: string;
@@ -31,7 +31,7 @@ export interface Boot {
 
 /** Throws MACHINE_UNREACHABLE. */
 export async function readBoot(ctx: Context, remote: Machine): Promise<Boot> {
-  const { stdout } = await remote.exec(ctx, ['sh', '-c', READ_BOOT, 'read-boot'], { timeoutMs: ASK_DEADLINE_MS });
+  const { stdout } = await runScript(ctx, remote, READ_BOOT, [], { timeoutMs: ASK_DEADLINE_MS });
   const [id = '', required = '', shutdown = ''] = stdout.split('\n');
   if (id === '') throw new QuorateError('MACHINE_UNREACHABLE', `${remote.name} did not report its boot ID`);
   return { id, ...(required === '' ? {} : { required }), isShuttingDown: shutdown !== '' };
@@ -42,7 +42,7 @@ export async function isOperatorHost(ctx: Context, remote: Machine): Promise<boo
   const { bootId, pidNamespace } = await processIdentity(process.pid);
   const constants = { OPERATOR_BOOT_ID: bootId, OPERATOR_PID_NAMESPACE: pidNamespace };
   const script = renderScript(isOperatorHostScript, constants);
-  return (await remote.exec(ctx, ['sh', '-c', script, 'own-host'])).stdout !== '';
+  return (await runScript(ctx, remote, script)).stdout !== '';
 }
 
 /** Ends the boot `bootId`, and returns the next one. Throws REBOOT_FAILED, MACHINE_FAILED. */
@@ -61,8 +61,8 @@ export async function reboot(ctx: Context, fleet: Fleet, machine: MachineSpec, b
 
 /** False if it is unknown whether the request has arrived. Throws REBOOT_FAILED, MACHINE_UNREACHABLE. */
 export async function askToReboot(ctx: Context, remote: Machine, bootId: string): Promise<boolean> {
-  const argv = ['sh', '-c', rebootOnceScript, 'reboot', bootId];
-  const { exitCode, stderr } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
+  const options = { allowFailure: true, timeoutMs: ASK_DEADLINE_MS };
+  const { exitCode, stderr } = await runScript(ctx, remote, rebootOnceScript, [bootId], options);
   // Other codes mean that the shutdown has ended the command.
   if (exitCode === 1 && !(await readBoot(ctx, remote)).isShuttingDown)
     throw rebootFailed(remote.name, `${remote.name} refuses to reboot: ${stderr.trim()}`);

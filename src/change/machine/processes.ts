@@ -1,7 +1,7 @@
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { libraryCall, renderScript } from '../../node/scripts/script.ts';
+import { libraryCall, runScript } from '../../node/scripts/script.ts';
 import { SHUTDOWN_DELAY_FLAG } from '../../spec/network/balancer-timing.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
 import runningScript from './running-api-server.sh';
@@ -10,7 +10,7 @@ const PIDS_SCRIPT = libraryCall('own-processes', 'own_pids');
 
 /** The IDs of the cluster's own processes of this name, separated by spaces, or an empty string. */
 export async function findPids(ctx: Context, host: Machine, program: string): Promise<string> {
-  const { stdout } = await host.exec(ctx, ['sh', '-c', PIDS_SCRIPT, 'own-pids', program]);
+  const { stdout } = await runScript(ctx, host, PIDS_SCRIPT, [program]);
   return stdout.trim().split('\n').join(' ');
 }
 
@@ -27,17 +27,16 @@ export async function signalProgram(
   signal: 'TERM' | 'KILL',
   program: string,
 ): Promise<void> {
-  await host.exec(ctx, ['sh', '-c', SIGNAL_SCRIPT, 'signal-program', signal, program]);
+  await runScript(ctx, host, SIGNAL_SCRIPT, [signal, program]);
 }
 
 const STOP_SCRIPT = libraryCall('stop-program', 'stop_program');
 
 /** True if the program ran and has exited. `delaySeconds`: how long it keeps serving after SIGTERM. */
 export async function stopProgram(ctx: Context, host: Machine, program: string, delaySeconds = 0): Promise<boolean> {
-  const argv = ['sh', '-c', STOP_SCRIPT, 'stop-program', program.slice(0, 15), `${delaySeconds}`];
-  return (
-    (await host.exec(ctx, argv, { timeoutMs: STOP_DEADLINE_MS + 2 * delaySeconds * 1000 })).stdout.trim() === 'stopped'
-  );
+  const args = [program.slice(0, 15), `${delaySeconds}`];
+  const timeoutMs = STOP_DEADLINE_MS + 2 * delaySeconds * 1000;
+  return (await runScript(ctx, host, STOP_SCRIPT, args, { timeoutMs })).stdout.trim() === 'stopped';
 }
 
 export interface RunningApiServer {
@@ -46,10 +45,8 @@ export interface RunningApiServer {
   readonly delaySeconds: number;
 }
 
-const RUNNING_SCRIPT = renderScript(runningScript);
-
 export async function runningApiServer(ctx: Context, host: Machine): Promise<RunningApiServer | undefined> {
-  const { stdout } = await host.exec(ctx, ['sh', '-c', RUNNING_SCRIPT, 'running-api-server', SHUTDOWN_DELAY_FLAG]);
+  const { stdout } = await runScript(ctx, host, runningScript, [SHUTDOWN_DELAY_FLAG]);
   const [, pid, delay] = /^(\d+) (\S*)$/m.exec(stdout) ?? [];
   return pid === undefined ? undefined : { pid, delaySeconds: Math.ceil((durationMs(delay) ?? 0) / 1000) };
 }

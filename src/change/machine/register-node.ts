@@ -10,6 +10,7 @@ import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { type Fleet, pauseFor } from '../../machines/fleet.ts';
 import { podNetworkOf } from '../../node/addons/cni.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../plan/step.ts';
@@ -50,8 +51,7 @@ export function registerSteps({ kube, machines }: Observed, { name }: MachineSpe
 async function register(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const machine = tools.fleet.machine(name);
   const { agent } = podNetworkOf(tools.fleet.spec);
-  const restart = ['sh', '-c', registerAgainScript, 'register', ...(agent ? [agent.conflist] : [])];
-  await machine.exec(ctx, restart, { timeoutMs: 60_000 });
+  await runScript(ctx, machine, registerAgainScript, agent ? [agent.conflist] : [], { timeoutMs: 60_000 });
   await awaitNode(ctx, tools, name);
   if (agent !== undefined) await signalProgram(ctx, machine, 'TERM', agent.process);
   const kube = await tools.kube(ctx);

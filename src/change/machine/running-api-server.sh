@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: running-api-server
 # Prints the process id of this machine's API server and the value of the flag $1, or nothing if none runs.
 . lib/own-processes.sh
 pids=$(own_pids kube-apiserver) || exit 1

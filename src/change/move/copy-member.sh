@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: copy-member
 # Copies the data of a stopped etcd member, with its log. Argument: the directory for the copy, which is made only once.
 set -eu
 . lib/delete.sh

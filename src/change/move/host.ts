@@ -9,7 +9,7 @@ import { kubelet } from '../../node/kubelet/kubelet.ts';
 import { haproxy } from '../../node/load-balancers/haproxy.ts';
 import { keepalived } from '../../node/load-balancers/keepalived.ts';
 import { nginx } from '../../node/load-balancers/nginx.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { expectedCertificates, kubeletCertificates } from '../../pki/expected.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import { issueLeafCertificates } from '../certificates/certificates.ts';
@@ -36,8 +36,8 @@ export async function stopComponents(ctx: Context, { fleet }: Toolbox, machine: 
     ...(machine.role === 'control-plane' ? CONTROL_PLANE_PROGRAMS : []),
     ...(runsEtcd(fleet.spec, machine) ? ['etcd'] : []),
   ];
-  const argv = ['sh', '-c', renderScript(stopForMove), 'stop-for-move', units.join(' '), programs.join(' ')];
-  await fleet.machine(machine.name).exec(ctx, argv, { timeoutMs: 240_000 });
+  const args = [units.join(' '), programs.join(' ')];
+  await runScript(ctx, fleet.machine(machine.name), stopForMove, args, { timeoutMs: 240_000 });
 }
 
 /** True if no port of the host can respond in the cluster's name, and its kubelet renews no Lease. */

@@ -17,7 +17,7 @@ import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
-import { libraryCall, renderScript } from '../../node/scripts/script.ts';
+import { libraryCall, runScript } from '../../node/scripts/script.ts';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { ETCD_PEER_PORT } from '../../spec/network/ports.ts';
@@ -30,8 +30,7 @@ const REDIRECTS = libraryCall('moved-peers');
 
 /** The member must be stopped. A second call with the same `since` keeps the first copy. */
 export async function copyMemberData(ctx: Context, host: Machine, since: number): Promise<void> {
-  const argv = ['sh', '-c', renderScript(copyMember), 'copy-member', `${COPY_PREFIX}${since}`];
-  await host.exec(ctx, argv, { timeoutMs: databaseDeadlineMs() });
+  await runScript(ctx, host, copyMember, [`${COPY_PREFIX}${since}`], { timeoutMs: databaseDeadlineMs() });
 }
 
 export const isPeerCertificate = ({ path }: ExpectedCertificate): boolean => path === certificatePath('etcd/peer');
@@ -50,11 +49,11 @@ export async function redirectPeers(
 ): Promise<void> {
   const pairs = members.flatMap(({ machine, former }) => former.flatMap((old) => [old, machine.address]));
   const args = [host.address, device, String(ETCD_PEER_PORT), ...pairs];
-  await host.exec(ctx, ['sh', '-c', REDIRECTS, 'moved-peers', 'redirect_peers', ...args]);
+  await runScript(ctx, host, REDIRECTS, ['redirect_peers', ...args]);
 }
 
 export async function endPeerRedirects(ctx: Context, host: Machine): Promise<void> {
-  await host.exec(ctx, ['sh', '-c', REDIRECTS, 'moved-peers', 'end_peer_redirects']);
+  await runScript(ctx, host, REDIRECTS, ['end_peer_redirects']);
 }
 
 /** Members that start together are rarely further apart. */

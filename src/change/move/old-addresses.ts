@@ -10,7 +10,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/network/host-port.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { certificatesIn, isIssuedBy, tryParseCertificate } from '../../pki/inspect.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT, ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/network/ports.ts';
@@ -99,8 +99,7 @@ async function behindFirewall(ctx: Context, fleet: Fleet, old: OldAddress): Prom
   const internal = internalPorts(fleet.spec, host.machine).map((port) => ({ address, port }));
   const answerOf = await probePorts(ctx, from, [ssh, ...internal]);
   if (answerOf(ssh) !== 'reached' || !internal.some((place) => answerOf(place) === 'silent')) return [];
-  const argv = ['sh', '-c', renderScript(sameHostKey), 'same-host-key', address, String(ssh.port)];
-  const { stdout } = await from.exec(ctx, argv, { timeoutMs: 30_000 });
+  const { stdout } = await runScript(ctx, from, sameHostKey, [address, String(ssh.port)], { timeoutMs: 30_000 });
   return stdout.trim() === 'same' ? [{ ...old, sign: 'a host with its SSH host key and its firewall responds' }] : [];
 }
 

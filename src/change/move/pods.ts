@@ -8,7 +8,7 @@ import { hasEnded, isMirrorPod, podsOnNode } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { waitFor } from '../../core/time/wait.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
@@ -30,8 +30,7 @@ export function restartPodsStep(machine: MachineSpec): Step {
       await awaitNodeAddress(ctx, tools, machine);
       const pods = (await podsOnNode(await tools.kube(ctx), name)).filter(holdsNodeAddress);
       const uids = pods.flatMap(({ metadata }) => metadata?.uid ?? []);
-      const argv = ['sh', '-c', renderScript(restartPods), 'restart-pods', ...uids];
-      await tools.fleet.machine(name).exec(ctx, argv, { timeoutMs: 120_000 });
+      await runScript(ctx, tools.fleet.machine(name), restartPods, uids, { timeoutMs: 120_000 });
     },
   };
 }

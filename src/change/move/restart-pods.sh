@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: restart-pods
 # Ends the sandboxes of pods. The kubelet then stops their containers gracefully, and starts them with a new
 # environment. Arguments: the pods' UIDs.
 set -eu

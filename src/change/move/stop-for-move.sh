@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: stop-for-move
 # Stops what is bound to a machine's address. Other pods keep running. Arguments: units, then the programs of static
 # pods, each list one argument.
 set -eu

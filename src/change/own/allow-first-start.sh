@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: allow-first-start
 # Allows one first start of this machine's etcd member (prepare-etcd.sh). Arguments: the machine's name, etcd's flags.
 set -eu
 . lib/etcd-sandbox.sh

@@ -8,15 +8,13 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { type EtcdBootstrap, firstStartFlags, initialCluster } from '../../node/control-plane/etcd.ts';
 import { flagArguments } from '../../node/control-plane/static-pod.ts';
 import { FIRST_START_DONE_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { etcdClusterToken } from '../../pki/shared.ts';
 import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../plan/step.ts';
 import allowScript from './allow-first-start.sh';
-
-const ALLOW_SCRIPT = renderScript(allowScript);
 
 /** Takes effect when the member's pod or unit starts next. */
 export async function allowFirstStart(
@@ -27,7 +25,7 @@ export async function allowFirstStart(
 ): Promise<void> {
   const { spec, machine } = input;
   const flags = flagArguments(firstStartFlags(spec, machine, { ...how, etcdToken: tokenOf(input) }));
-  await fleet.machine(machine.name).exec(ctx, ['sh', '-c', ALLOW_SCRIPT, 'first-start', machine.name, ...flags]);
+  await runScript(ctx, fleet.machine(machine.name), allowScript, [machine.name, ...flags]);
 }
 
 /** For a member that is about to start and has never had data. */

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: keep-last-good
 # Saves the machine's state for a rollback. Arguments: its state as JSON, then the programs that will be replaced.
 # Prints the state that is kept. A complete copy stays, because a killed run has left a mixture behind. Each run keeps
 # the programs that it replaces, so one that is not in the copy has not been replaced yet.

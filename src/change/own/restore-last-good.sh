@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: restore-last-good
 # Restores what was kept, and removes what came with the change. Argument: the shutdown delay of the running API
 # server, in seconds.
 set -eu

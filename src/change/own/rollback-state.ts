@@ -6,7 +6,7 @@ import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { BINARIES_STAMP } from '../../node/facts/facts.ts';
 import { LAST_GOOD_DIR, LAST_GOOD_MARK } from '../../node/paths.ts';
 import { deleteCommand } from '../../node/scripts/delete.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import { writtenCopyPath } from '../files/written.ts';
 import type { HealthyState } from '../machine/await-node.ts';
 import { runningApiServer } from '../machine/processes.ts';
@@ -32,16 +32,14 @@ export async function saveRollbackState(
 ): Promise<HealthyState> {
   const paths = binaries.map((path) => path.slice(1));
   const script = renderScript(keep, { KEPT_PATHS: [...KEPT, ...otherFiles].map((path) => path.slice(1)).join(' ') });
-  const argv = ['sh', '-c', script, 'keep', JSON.stringify(state), ...paths];
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 120_000 });
+  const { stdout } = await runScript(ctx, machine, script, [JSON.stringify(state), ...paths], { timeoutMs: 120_000 });
   return JSON.parse(stdout) as HealthyState;
 }
 
 /** Restores the saved files and restarts their units. Throws COMMAND_FAILED if nothing was saved. */
 export async function restoreRollbackState(ctx: Context, machine: Machine): Promise<void> {
   const { delaySeconds = 0 } = (await runningApiServer(ctx, machine)) ?? {};
-  const argv = ['sh', '-c', RESTORE_SCRIPT, 'restore', String(delaySeconds)];
-  await machine.exec(ctx, argv, { timeoutMs: 180_000 + delaySeconds * 1000 });
+  await runScript(ctx, machine, RESTORE_SCRIPT, [String(delaySeconds)], { timeoutMs: 180_000 + delaySeconds * 1000 });
 }
 
 export async function discardRollbackState(ctx: Context, machine: Machine): Promise<void> {

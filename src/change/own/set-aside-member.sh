@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: set-aside-member
 # Keeps the data of a removed member. Earlier copies stay: one of them may be the only one with the cluster's data.
 # There is nothing to do on an empty disk, or after a killed run. Argument: etcd's data directory.
 set -eu

@@ -5,6 +5,7 @@ import { etcdService } from '../../node/control-plane/etcd-service.ts';
 import { staticPods } from '../../node/control-plane/static-pods.ts';
 import { kubelet } from '../../node/kubelet/kubelet.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
@@ -22,7 +23,7 @@ export async function startMemberAlone(
     const work = diffFileGroup(input.facts, fileGroupOf(etcdService, input));
     if (work) await applyFileGroupDiff(ctx, remote, { ...work, idle: [], restarts: [] });
     // Without --no-block, systemd would wait for the member to join. The caller waits instead.
-    await remote.exec(ctx, ['sh', '-c', startEtcdScript, 'start-etcd']);
+    await runScript(ctx, remote, startEtcdScript);
     return;
   }
   await writeManagedFiles(

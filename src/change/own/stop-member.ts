@@ -4,15 +4,15 @@ import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST, FIRST_START_PATH } from '../../node/paths.ts';
 import { deleteCommand } from '../../node/scripts/delete.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript, scriptArgv } from '../../node/scripts/script.ts';
 import { awaitStopped } from '../machine/processes.ts';
 import setAside from './set-aside-member.sh';
 import stopEtcdScript from './stop-etcd.sh';
 
 /** Idempotent. */
 export async function stopEtcdMember(ctx: Context, host: Machine, data: 'set-aside' | 'rm'): Promise<void> {
-  await host.exec(ctx, ['sh', '-c', renderScript(stopEtcdScript), 'end-member', FIRST_START_PATH, ETCD_MANIFEST]);
+  await runScript(ctx, host, stopEtcdScript, [FIRST_START_PATH, ETCD_MANIFEST]);
   await awaitStopped(ctx, host, 'etcd');
-  const keep = ['sh', '-c', setAside, 'end-member', ETCD_DATA_DIR];
+  const keep = scriptArgv(setAside, [ETCD_DATA_DIR]);
   await host.exec(ctx, data === 'rm' ? deleteCommand(`${ETCD_DATA_DIR}/member`) : keep);
 }

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: try-api-server
 # Tries flags and files of an API server that is not in use yet: starts the running version with them, without a
 # network. It reads all of them before it asks for etcd, which it cannot find. Prints why it ended. Arguments: the
 # version, a directory that is removed afterwards, the flags.

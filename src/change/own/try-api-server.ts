@@ -6,7 +6,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
 import { staticPods } from '../../node/control-plane/static-pods.ts';
 import { API_SERVER_MANIFEST, APISERVER_CONFIG_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import type { MachineChange } from './machine-change.ts';
 import script from './try-api-server.sh';
@@ -20,7 +20,6 @@ const REPLACED: Readonly<Record<string, string>> = {
   '--etcd-cafile': NO_ETCD,
   '--etcd-servers': `unix://${NO_ETCD}`,
 };
-const SCRIPT = renderScript(script);
 
 interface Manifest {
   readonly spec: {
@@ -51,8 +50,8 @@ export async function validateApiServerConfig(
   );
   const manifest = files.find(({ path }) => path === API_SERVER_MANIFEST);
   const flags = trialFlags(parse(String(manifest?.content)) as Manifest, new Set(configs.map(({ path }) => path)));
-  const argv = ['sh', '-c', SCRIPT, 'try', kubernetesVersion, TRIAL_DIR, ...flags];
-  const { stdout } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: 60_000 });
+  const args = [kubernetesVersion, TRIAL_DIR, ...flags];
+  const { stdout } = await runScript(ctx, remote, script, args, { allowFailure: true, timeoutMs: 60_000 });
   if (stdout.trim() === '' || stdout.includes(NO_ETCD)) return;
   const message = `kube-apiserver rejects the new settings, so ${remote.name} was not changed:\n${parseFailureReason(stdout)}`;
   throw new QuorateError('CONFIG_REJECTED', message, { data: { machine: remote.name } });

@@ -1,10 +1,9 @@
-#!/bin/sh
+# name: wipe-machine
 # Does what `kubeadm reset` does, and removes all that quorate has put on a machine: units, files, certificates, keys,
 # data. Packages of the distribution and backups stay. Safe to run again, also on a machine that was only partly set up.
 # Arguments: the cluster's name, `foreign` where another cluster's data may go, and the directory of backups.
 # Exits with 46, and names the other cluster, when the machine belongs to it; then nothing has changed.
 # Exits with 47, and says why, when deleting is not safe; the cluster's services may be stopped, but its data stays.
-set -u
 backups=$3
 # Docker and others have containers in namespaces of their own, in the same containerd.
 others=

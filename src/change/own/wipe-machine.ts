@@ -9,7 +9,7 @@ import { allUnitsOf, CATALOGUE, extraPathsOf, pathsOf } from '../../node/catalog
 import { containerd } from '../../node/containerd/containerd.ts';
 import { KNOWN_DIRECTORY_ENTRIES } from '../../node/host/known-entries.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import wipe from './wipe-machine.sh';
@@ -71,10 +71,10 @@ export async function wipeMachine(ctx: Context, fleet: Fleet, machine: MachineSp
   }
   const { name, etcd } = fleet.spec;
   const permission = fleet.wipeForeign.includes(machine.name) ? 'foreign' : 'own';
-  const argv = ['sh', '-c', WIPE_SCRIPT, 'wipe', name, permission, etcd.snapshots.directory];
+  const args = [name, permission, etcd.snapshots.directory];
   try {
     const remote = fleet.machine(machine.name);
-    const result = await remote.exec(ctx, argv, { timeoutMs: WIPE_DEADLINE_MS, allowFailure: true });
+    const result = await runScript(ctx, remote, WIPE_SCRIPT, args, { timeoutMs: WIPE_DEADLINE_MS, allowFailure: true });
     if (result.exitCode === FOREIGN) throw foreignMachine(fleet.spec, machine, result.stdout);
     if (result.exitCode === UNSAFE) throw refused(machine, result.stderr);
     if (result.exitCode !== 0) throw commandError(ctx, 'COMMAND_FAILED', result, `exited with code ${result.exitCode}`);

@@ -13,7 +13,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { CILIUM_NODE_LABEL } from '../../node/addons/cilium/beside-flannel.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
 import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import { CILIUM_HEALTH_PORT } from '../../spec/network/ports.ts';
 import { isNode, type MachineSpec, type ManagedPodNetwork } from '../../spec/types.ts';
 import type { Change } from '../lifecycle/backend.ts';
@@ -63,10 +63,6 @@ async function moveTo(ctx: Context, tools: Toolbox, name: string, network: Manag
     await runScript(ctx, remote, removeCilium);
   }
   await remote.exec(ctx, ['rm', '-f', HOLD_CONFLIST_PATH, HOLD_PLUGIN_PATH]);
-}
-
-function runScript(ctx: Context, remote: Machine, script: string): Promise<unknown> {
-  return remote.exec(ctx, ['sh', '-c', renderScript(script), 'pod-network'], { timeoutMs: 60_000 });
 }
 
 /** Deletes the pods that a drain leaves. Their DaemonSets create new pods, which wait for the network. */

@@ -12,7 +12,7 @@ import { pathsOf } from '../../node/catalogue.ts';
 import { recordAfterChange } from '../../node/cluster-record.ts';
 import { podNetwork } from '../../node/network/pod-network.ts';
 import { CONFLIST_PATH, FLANNEL_LEASE_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { type ClusterSpec, isNode, type ManagedPodNetwork } from '../../spec/types.ts';
 import { networkObjectSteps } from '../addons/cluster-objects.ts';
 import { removeObsoleteFiles } from '../files/managed-files.ts';
@@ -70,7 +70,7 @@ function machineSteps(spec: ClusterSpec, { machines }: Observed): Step[] {
         const remotes = nodes.map(({ name }) => fleet.machine(name));
         for (const what of ['routes', 'all']) {
           await mapLimit(remotes, MACHINES_AT_ONCE, (remote) =>
-            remote.exec(ctx, ['sh', '-c', renderScript(removeFlannel), 'flannel', what], { timeoutMs: 90_000 }),
+            runScript(ctx, remote, removeFlannel, [what], { timeoutMs: 90_000 }),
           );
         }
         const retired = { units: podNetwork.units ?? [], paths: [...paths, FLANNEL_LEASE_PATH] };

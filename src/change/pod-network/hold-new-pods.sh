@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: hold-new-pods
 # Adds a CNI configuration that sorts first and makes new pods wait. The current chained plugins stay, because
 # they clean up after pods that end.
 set -eu

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: release-addresses
 # Releases the pod addresses that host-local has reserved for sandboxes which are gone. Prints each one.
 set -eu
 cd "$IPAM_DIR/flannel"

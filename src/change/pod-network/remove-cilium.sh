@@ -1,6 +1,5 @@
-#!/bin/sh
+# name: remove-cilium
 # Removes Cilium from a node that gets another pod network. Its agent must have ended.
-set -u
 . lib/delete.sh
 . lib/flannel-address.sh
 . lib/remove-cilium.sh

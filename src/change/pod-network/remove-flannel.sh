@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: remove-flannel
 # Removes flannel's device and rules from a machine whose pods have another network. Argument: `routes` removes only the
 # routes, so that no machine sends to one that has lost its device; `all` removes the rest.
 set -eu

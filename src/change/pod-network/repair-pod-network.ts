@@ -7,7 +7,7 @@ import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { CONFLIST_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
 import { findPids, signalProgram } from '../machine/processes.ts';
 import type { Phase, Step } from '../plan/step.ts';
@@ -28,8 +28,7 @@ function releaseSteps(input: MachineInput): readonly Step[] {
   const [{ name }, why] = [input.machine, addressLeak(input)];
   if (why === undefined) return [];
   const run: Step['run'] = async (ctx, { fleet }) => {
-    const argv = ['sh', '-c', renderScript(releaseAddresses)];
-    const { stdout } = await fleet.machine(name).exec(ctx, argv, { timeoutMs: 120_000 });
+    const { stdout } = await runScript(ctx, fleet.machine(name), releaseAddresses, [], { timeoutMs: 120_000 });
     ctx.emit('note', { text: `${name}: released ${count(stdout.split('\n').length - 1, 'address', 'addresses')}` });
   };
   return [{ id: `${name}/pod-addresses`, lane: name, machine: name, title: 'release leaked pod addresses', why, run }];

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: reset-pod-sysctls
 # Gives new and running pods the kernel's TCP timeouts. Arguments: the files of the CNI plugin that shortens them.
 set -eu
 . lib/attached-pods.sh

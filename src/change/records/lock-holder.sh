@@ -1,3 +1,4 @@
+# name: lock-holder
 # Prints who holds the operator lock.
 . lib/lock-holder.sh
 

@@ -1,5 +1,4 @@
-#!/bin/sh
-set -u
+# name: operator-lock
 . lib/lock.sh
 
 # A new description replaces only the run's own.

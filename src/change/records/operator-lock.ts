@@ -9,13 +9,11 @@ import { timeoutSignal } from '../../core/time/time-factor.ts';
 import { formatDuration } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type LockHolder as Holder, parseLockHolder } from '../../node/facts/lock-holder.ts';
-import { LOCK_STALE_SECONDS, renderScript } from '../../node/scripts/script.ts';
+import { LOCK_STALE_SECONDS, runScript } from '../../node/scripts/script.ts';
 import lockHolderScript from './lock-holder.sh';
 import lock from './operator-lock.sh';
 import type { RunDescription } from './run-description.ts';
 
-const LOCK_SCRIPT = renderScript(lock);
-const READ_HOLDER = renderScript(lockHolderScript);
 /** exit code of the script: another operator has the lock. */
 const TAKEN = 75;
 const BEAT_MS = 10_000;
@@ -89,8 +87,7 @@ function reachedHolders(fleet: Fleet, observed: Observation): readonly string[] 
 
 /** Says who has the lock, without taking it. Throws MACHINE_UNREACHABLE. */
 export async function otherOperator(ctx: Context, fleet: Fleet, observed: Observation): Promise<string | undefined> {
-  const argv = ['sh', '-c', READ_HOLDER, 'lock-holder'];
-  const read = (name: string) => fleet.machine(name).exec(ctx, argv, { timeoutMs: BEAT_MS });
+  const read = (name: string) => runScript(ctx, fleet.machine(name), lockHolderScript, [], { timeoutMs: BEAT_MS });
   for (const { stdout } of await Promise.all(reachedHolders(fleet, observed).map(read))) {
     const holder = parseLockHolder(stdout);
     if (holder !== undefined && !(await isDead(holder))) return describe(holder);
@@ -108,8 +105,7 @@ function warnOfFew(ctx: Context, fleet: Fleet, observed: Observation, names: rea
 
 /** The script's arguments: take, beat, describe or drop; the run's id; its description; the id of a dead holder. */
 function run(ctx: Context, fleet: Fleet, name: string, timeoutMs: number, ...args: readonly string[]) {
-  const argv = ['sh', '-c', LOCK_SCRIPT, 'lock', ...args];
-  return fleet.machine(name).exec(ctx, argv, { allowFailure: true, timeoutMs });
+  return runScript(ctx, fleet.machine(name), lock, args, { allowFailure: true, timeoutMs });
 }
 
 async function take(ctx: Context, fleet: Fleet, name: string, holder: Holder, dead = ''): Promise<void> {

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: end-stand-ins
 . lib/stand-ins.sh
 
 end_stand_ins

@@ -1,9 +1,8 @@
-#!/bin/sh
+# name: fence-kubeadm
 # Stops a control plane or etcd member that kubeadm or its owner set up, and keeps its manifests and data. Arguments: a
 # directory for the manifests, then etcd's data and WAL directories as a backup has them, which may be empty. Prints
 # revisions as fence-control-plane.sh does. The kubelet stays stopped, and other pods keep running.
 # shellcheck disable=SC2119 # discover_layout takes a root only in tests
-set -u
 . lib/layout.sh
 . lib/set-data-aside.sh
 . lib/stand-ins.sh

@@ -2,7 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MemberLayout } from '../../node/facts/layout.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { hasLevel } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import script from './fence-kubeadm.sh';
@@ -35,6 +35,6 @@ export async function fenceKubeadmMachine(
   savedDir: string = replacedFilesDir(),
   member?: MemberLayout,
 ): Promise<string> {
-  const argv = ['sh', '-c', renderScript(script), 'fence', savedDir, member?.dataDir ?? '', member?.walDir ?? ''];
-  return (await machine.exec(ctx, argv, { timeoutMs: TIMEOUT_MS })).stdout;
+  const args = [savedDir, member?.dataDir ?? '', member?.walDir ?? ''];
+  return (await runScript(ctx, machine, script, args, { timeoutMs: TIMEOUT_MS })).stdout;
 }

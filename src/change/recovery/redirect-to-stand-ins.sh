@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: redirect-to-stand-ins
 # Sends this machine's packets for lost etcd members to their stand-ins. etcd gives up connections to a lost host
 # within seconds. Arguments: this machine's address, etcd's peer port, then for each stand-in the lost member's address
 # and the stand-in's port.

@@ -13,7 +13,7 @@ import { readArch } from '../../machines/commands.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { STAND_IN_DATA_DIR, STAND_IN_DIR } from '../../node/paths.ts';
 import { deleteCommand } from '../../node/scripts/delete.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { type KeyPair, loadCa } from '../../pki/certificate.ts';
 import { ETCD_PEER_PORT } from '../../spec/network/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -114,8 +114,6 @@ async function takeLeadership(
   });
 }
 
-const TURN_SCRIPT = renderScript(redirectToStandIns);
-
 async function startStandIns(
   ctx: Context,
   tools: Toolbox,
@@ -128,15 +126,8 @@ async function startStandIns(
   await (source === undefined ? uploadProgram(ctx, tools, remote) : copyProgram(ctx, remote, source.program));
   await writeCertificates(ctx, tools, survivor, standIns, source?.ca ?? (await tools.shared(ctx)).cas['etcd/ca']);
   const turned = standIns.flatMap(({ member, peerPort }) => [peerAddress(member), String(peerPort)]);
-  await remote.exec(ctx, [
-    'sh',
-    '-c',
-    TURN_SCRIPT,
-    'turn',
-    survivor.address,
-    String(source?.peerPort ?? ETCD_PEER_PORT),
-    ...turned,
-  ]);
+  const args = [survivor.address, String(source?.peerPort ?? ETCD_PEER_PORT), ...turned];
+  await runScript(ctx, remote, redirectToStandIns, args);
   for (const standIn of standIns) {
     const unit = unitOf(standIn);
     // An interrupted run may already have started the stand-in.
@@ -255,5 +246,5 @@ async function removeLost(ctx: Context, remote: Machine, { id, name }: Surviving
 }
 
 export async function endStandIns(ctx: Context, remote: Machine): Promise<void> {
-  await remote.exec(ctx, ['sh', '-c', renderScript(endScript)], { timeoutMs: 60_000 });
+  await runScript(ctx, remote, endScript, [], { timeoutMs: 60_000 });
 }

@@ -1,7 +1,6 @@
-#!/bin/sh
+# name: check-cri
 # Fails with the reason unless containerd serves CRI. containerd also runs without a plugin whose settings are invalid.
 # Arguments: the programs of its default runtime, which containerd looks for only when a pod starts.
-set -u
 plugins() { timeout $((30 * TIME_FACTOR)) ctr --connect-timeout $((5 * TIME_FACTOR))s plugins ls "$@" 2> /dev/null; }
 fail() {
   echo "$1${2:+: $2}"

@@ -4,12 +4,11 @@ import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { unitPath } from '../../node/component.ts';
 import { defaultRuntimePrograms, isContainerdDropIn } from '../../node/containerd/containerd.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { hostFileChanges } from '../files/host/file-changes.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import script from './check-cri.sh';
 
-const SCRIPT = renderScript(script);
 const UNIT_DROP_INS = `${unitPath('containerd.service')}.d/`;
 const HINT = 'correct or remove the drop-in or the setting; then: quorate up';
 
@@ -50,8 +49,8 @@ function suspects(input: FileGroupInput): readonly string[] {
 }
 
 async function criFault(ctx: Context, remote: Machine, programs: readonly string[]): Promise<string | undefined> {
-  const argv = ['sh', '-c', SCRIPT, 'check-cri', ...programs];
-  const { exitCode, stdout } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: 90_000 });
+  const options = { allowFailure: true, timeoutMs: 90_000 };
+  const { exitCode, stdout } = await runScript(ctx, remote, script, programs, options);
   return exitCode === 0 ? undefined : ctx.redactor.redact(stdout.trim()) || 'it did not list its plugins';
 }
 

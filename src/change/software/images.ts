@@ -10,8 +10,8 @@ import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { UPLOAD_DEADLINE_MS } from '../../machines/remote-files.ts';
-import { type MachineFacts, PINNED_LABEL } from '../../node/facts/facts.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { runScript, scriptArgv } from '../../node/scripts/script.ts';
 import { specOn } from '../../spec/settings/held-workers.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../plan/step.ts';
@@ -96,8 +96,7 @@ export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImag
 
 /** An empty value removes the label. */
 async function label(ctx: Context, machine: Machine, value: string, references: readonly string[]): Promise<void> {
-  const script = renderScript(labelImagesScript, { LABEL: `${PINNED_LABEL}=${value}` });
-  await machine.exec(ctx, ['sh', '-c', script, 'label', ...references]);
+  await runScript(ctx, machine, labelImagesScript, [value, ...references]);
 }
 
 /** An etcd member may share the disk, and must not wait for it. */
@@ -121,7 +120,7 @@ async function loadImages(
   await mapLimit(largestFirst, atOnce, async (archive) => {
     if (await courierOf(tools.fleet).deliver(ctx, machine, archive, IMPORT)) return;
     const compressed = machine.isDistant ? await compressedCopy(ctx, archive) : undefined;
-    const argv = compressed === undefined ? IMPORT : ['sh', '-c', gunzipIntoScript, 'gunzip-into', ...IMPORT];
+    const argv = compressed === undefined ? IMPORT : scriptArgv(gunzipIntoScript, IMPORT);
     // From standard input, so that the archive takes no space on the machine.
     await machine.exec(ctx, argv, {
       stdin: { file: (compressed ?? archive).path },

@@ -1,2 +1,5 @@
-# Sets a label on the images in its arguments.
-for image; do ctr -n k8s.io images label "$image" "$LABEL" || exit; done
+# name: label-images
+# Arguments: the value of the label that pins images, then the images.
+value=$1
+shift
+for image; do ctr -n k8s.io images label "$image" "$PINNED_LABEL=$value" || exit; done

@@ -6,7 +6,7 @@ import { filesOf } from '../../node/component.ts';
 import type { Permissions } from '../../node/facts/facts.ts';
 import { encryptedIdentityPath } from '../../node/jobs/backup.ts';
 import { BACKUP_KEYS_PATH, RECIPIENTS_PATH, S3_CA_PATH, S3_CREDENTIALS_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { expectedCertificates, keyPathOf } from '../../pki/expected.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import { heldPathsOf } from '../../pki/shared.ts';
@@ -39,7 +39,7 @@ export function permissionSteps(input: FileGroupInput): readonly Step[] {
       run: async (ctx, { fleet }) => {
         const remote = fleet.machine(machine.name);
         const pairs = wrong.flatMap(({ path, mode }) => [octal(mode), path]);
-        await remote.exec(ctx, ['sh', '-c', renderScript(setPermissions), 'set-permissions', ...pairs]);
+        await runScript(ctx, remote, setPermissions, pairs);
         if (wrong.some(({ path }) => path in facts.binaries)) await renewStamp(ctx, remote, facts);
       },
     },

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: set-permissions
 # Gives files and directories back to root. Arguments: pairs of a mode and a path.
 set -eu
 while [ $# -gt 0 ]; do

@@ -1,6 +1,5 @@
-#!/bin/sh
+# name: try-runtime
 # Runs a container of the pause image, which is the argument, to its end.
-set -u
 name=quorate-runtime-check
 run() { timeout --kill-after=$((5 * TIME_FACTOR)) $((30 * TIME_FACTOR)) ctr -n k8s.io "$@" < /dev/null; }
 remove() {

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: check-volumes
 # Prints the paths of volumes that this machine does not have. Input: a line for each volume, with `check` or `block`, a
 # space and the path. `block` puts a file in the place of a missing directory, so that the kubelet cannot create it.
 set -eu

@@ -9,7 +9,7 @@ import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { isNode } from '../../spec/types.ts';
 import script from './list-copies.sh';
 
@@ -67,9 +67,8 @@ const ENTRY = /^(?:([1-9]\d{9})|(leaving)|arriving)_(.+)$/;
 
 /** Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
 export async function listCopies(ctx: Context, host: Machine, options: SurveyOptions = {}): Promise<readonly Copy[]> {
-  const argv = ['sh', '-c', renderScript(script), 'list-copies', ...(options.countsBytes ? ['sizes'] : [])];
   const stdin = (options.paths ?? []).flatMap((path) => (path.includes('\n') ? [] : `${path}\n`)).join('');
-  const { stdout } = await host.exec(ctx, argv, { stdin });
+  const { stdout } = await runScript(ctx, host, script, options.countsBytes ? ['sizes'] : [], { stdin });
   return [...stdout.matchAll(LINE)].flatMap(
     ([, entry = '', kib, created, inode = '', access = '', movedTo, directory = '']) => {
       const identity = identify(entry, directory);

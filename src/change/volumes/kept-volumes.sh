@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: kept-volumes
 # restore KEPT PATH   moves the directory back, and prints `restored` unless it is gone
 # purge KEPT          deletes the directory, and prints `purged` unless it is gone
 set -eu

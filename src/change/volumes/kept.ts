@@ -8,7 +8,7 @@ import { shellJoin } from '../../core/text.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HELPER_POD, LOCAL_PATH_NAMESPACE, localPath } from '../../node/addons/local-path/local-path.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { Copy } from './copies.ts';
 import script from './kept-volumes.sh';
 
@@ -34,7 +34,7 @@ export interface KeptVolume {
 }
 
 async function run(ctx: Context, host: Machine, args: readonly string[], timeoutMs?: number): Promise<string> {
-  return (await host.exec(ctx, ['sh', '-c', renderScript(script), 'kept-volumes', ...args], { timeoutMs })).stdout;
+  return (await runScript(ctx, host, script, args, { timeoutMs })).stdout;
 }
 
 /** Oldest first. Pure. */

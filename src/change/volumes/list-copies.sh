@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: list-copies
 # Prints every copy of a local volume. Input: further paths that a volume may have. With `sizes`, it also counts them.
 # Fields, between tabs: entry of the store (or nothing), KiB, creation time, inode, owner and mode, move's target, path.
 set -eu

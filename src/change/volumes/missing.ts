@@ -2,7 +2,7 @@
 import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import script from './check-volumes.sh';
 
 /** With `block`, the kubelet cannot create them afterwards. Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
@@ -16,7 +16,7 @@ export async function missingVolumes<T extends Pick<ClaimedVolume, 'path' | 'isC
   if (known.length === 0) return [];
   const lineOf = ({ path = '', isCreatedIfMissing }: T) => `${isCreatedIfMissing ? mode : 'check'} ${bare(path)}\n`;
   const stdin = known.map(lineOf).join('');
-  const { stdout } = await host.exec(ctx, ['sh', '-c', renderScript(script), 'check-volumes'], { stdin });
+  const { stdout } = await runScript(ctx, host, script, [], { stdin });
   return known.filter(({ path = '' }) => stdout.split('\n').includes(bare(path)));
 }
 

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: staged-volumes
 # Prints a line of JSON for each CSI volume that the kubelet has staged in this boot, and has not finished unstaging.
 # The mount table cannot tell: a mount leaves it before the file system is flushed.
 . lib/kubelet-setting.sh

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { parseJson } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { csiVolumeId } from './held.ts';
 import script from './staged-volumes.sh';
 
@@ -12,8 +12,7 @@ const record = z.object({ driverName: z.string(), volumeHandle: z.string() });
 
 /** The IDs of the staged volumes of these drivers. Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
 export async function readStaged(ctx: Context, host: Machine, drivers: readonly string[]): Promise<readonly string[]> {
-  const argv = ['sh', '-c', renderScript(script), 'staged-volumes'];
-  const { stdout } = await host.exec(ctx, argv, { timeoutMs: READ_DEADLINE_MS });
+  const { stdout } = await runScript(ctx, host, script, [], { timeoutMs: READ_DEADLINE_MS });
   return stdout
     .split('\n')
     .flatMap((line) => record.safeParse(parseJson(line)).data ?? [])

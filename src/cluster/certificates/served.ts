@@ -2,9 +2,10 @@
 // machine, because firewalls protect the ports of etcd, the scheduler and the controller-manager.
 
 import type { Context } from '../../core/context.ts';
+import { recordsOf } from '../../core/processes/script.ts';
 import { fromBase64 } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import type { ServingPort } from '../../pki/serving.ts';
 import serving from './serving.sh';
 
@@ -26,12 +27,9 @@ export interface ServingFacts {
   readonly programs: Readonly<Record<string, 'fresh' | 'stale'>>;
 }
 
-const SERVING_SCRIPT = renderScript(serving);
-
 /** Parses what the script prints. */
 export function parseServingFacts(text: string): ServingFacts {
-  const records = text.split('\n').map((line) => line.split('\t'));
-  const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
+  const of = recordsOf(text);
   const programs: Record<string, 'fresh' | 'stale'> = {};
   // During a restart, the old and the new process overlap for a moment. The old one counts.
   for (const [name = '', state] of of('program'))
@@ -56,6 +54,5 @@ export async function readServingFacts(
   ports: readonly ServingPort[],
 ): Promise<ServingFacts> {
   const targets = ports.map(({ target }) => target);
-  const argv = ['sh', '-c', SERVING_SCRIPT, 'serving', ...targets];
-  return parseServingFacts((await machine.exec(ctx, argv, { timeoutMs: 30_000 })).stdout);
+  return parseServingFacts((await runScript(ctx, machine, serving, targets, { timeoutMs: 30_000 })).stdout);
 }

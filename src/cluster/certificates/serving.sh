@@ -1,8 +1,7 @@
-#!/bin/sh
+# name: serving
 # Prints what ports present, what kubeconfigs contain, and whether programs have read their current certificate:
 # `served TARGET BASE64`, `conf PATH SERVER BASE64`, `program NAME fresh|stale`, separated by tabs. Arguments: targets.
 # etcd presents its certificate before it asks for the client's, so none is needed.
-set -u
 . lib/delete.sh
 . lib/own-processes.sh
 dir=$(mktemp -d) || exit 1

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: read-cilium
 # Prints `endpoint STATE` for each endpoint of Cilium's agent, and `address CIDR IDENTITY POD` for each known pod.
 set -eu
 

@@ -4,7 +4,7 @@ import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import type { V1Pod } from '../kube/api-types.ts';
 import { hasPodNetworkIp, isReady, podName } from '../pods/pods.ts';
 import readCilium from './read-cilium.sh';
@@ -14,10 +14,11 @@ const FINAL_STATES = ['ready', 'disconnecting', 'disconnected', 'invalid'];
 /** Lower identities are reserved, such as `init` and `unmanaged`. */
 const FIRST_POD_IDENTITY = 100;
 
+const SCRIPT = renderScript(readCilium, { AGENT_SOCKET });
+
 /** What the machine's agent has yet to do. Throws the errors of Machine.exec. */
 export async function agentBacklog(ctx: Context, machine: Machine, pods: readonly V1Pod[]): Promise<readonly string[]> {
-  const script = renderScript(readCilium, { AGENT_SOCKET });
-  const { stdout } = await machine.exec(ctx, ['sh', '-c', script, 'read-cilium'], { timeoutMs: 30_000 });
+  const { stdout } = await runScript(ctx, machine, SCRIPT, [], { timeoutMs: 30_000 });
   const records = stdout.split('\n').map((line) => line.split(' '));
   const building = records.filter(([kind, state = '']) => kind === 'endpoint' && !FINAL_STATES.includes(state));
   const known = new Set(

@@ -3,7 +3,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import useServices from '../network/use-services.pl';
 import { type ProxyRules, parseIptables, parseIpvs, parseNftables } from './proxy-rules.ts';
 import readCopiesScript from './read-copies.sh';
@@ -44,9 +44,10 @@ export interface Copies {
 export async function readCopies(ctx: Context, machine: Machine, request: CopyRequest): Promise<Copies> {
   const { livez = '', families, names, dnsPods, isThorough } = request;
   const settings = [livez, families.join(' '), isThorough ? 'thorough' : 'quick', names.join(' ')];
-  const argv = ['sh', '-c', COPIES_SCRIPT, 'copies', ...settings, ...dnsPods.map((pod) => `${pod.uid}=${pod.address}`)];
+  const args = [...settings, ...dnsPods.map((pod) => `${pod.uid}=${pod.address}`)];
   try {
-    const { stdout, stderr } = await machine.exec(ctx, argv, { timeoutMs: 20_000, allowFailure: true });
+    const options = { timeoutMs: 20_000, allowFailure: true };
+    const { stdout, stderr } = await runScript(ctx, machine, COPIES_SCRIPT, args, options);
     return parseCopies(request, stdout, stderr);
   } catch (error) {
     if (hasCode(error, 'ABORTED')) throw error;

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: read-copies
 # Prints this node's copies of the cluster's state, in sections that start with @ (src/cluster/current/copies.ts).
 # Arguments: `ADDRESS/PORT` of kube-proxy's /livez, if it runs; the families of its rules, `ip` and `ip6`; `thorough`
 # for its connections too; names to resolve; then `UID=ADDRESS` of each CoreDNS pod.

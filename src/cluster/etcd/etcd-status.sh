@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: etcd-status
 # Prints the status of each etcd member at these URLs. etcdctl would ask them in turn, and wait 5 s for each machine
 # that is off. The kernel of a running machine answers at once, however busy it is: within 1.5 s even if the first
 # SYN is lost (RFC 6298).

@@ -10,7 +10,7 @@ import { scaled, scaledFlags } from '../../core/time/time-factor.ts';
 import { isTimeout } from '../../core/time/timeout-error.ts';
 import { BUILT_ENDPOINT, BUILT_ETCDCTL } from '../../machines/etcdctl.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../node/scripts/script.ts';
 import etcdStatus from './etcd-status.sh';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 
@@ -90,7 +90,7 @@ export function endpointStatusArgv(urls: readonly string[]): readonly string[] {
   const script = renderScript(etcdStatus, {
     CONNECT_SECONDS: scaled(CONNECT_TIMEOUT_MS) / 1000,
   });
-  return ['sh', '-c', script, 'status', ...urls];
+  return scriptArgv(script, urls);
 }
 
 export function isAtAny(url: string, addresses: readonly string[]): boolean {

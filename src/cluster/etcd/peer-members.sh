@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: peer-members
 # Prints the member list from the peer port of the machine's etcd. Argument: its URL on a machine that quorate built.
 . lib/layout.sh
 url=$1 pki=/etc/kubernetes/pki/etcd

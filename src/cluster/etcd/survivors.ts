@@ -7,7 +7,7 @@ import { isSharing, sharedValue } from '../../core/sharing.ts';
 import { prefetchIfLate } from '../../core/time/late.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/control-plane/etcd.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { type EndpointStatus, etcdctl, isAtAny, parseJson, toHex, toStatus } from './etcdctl.ts';
 import peerMembers from './peer-members.sh';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
@@ -116,7 +116,7 @@ export function cannotElectWithout(survivors: readonly Survivor[], addresses: re
 
 /** A restarted member serves no clients until it has a quorum, but its peer port serves the member list. */
 async function askPeerPort(ctx: Context, machine: Machine): Promise<readonly SurvivingMember[]> {
-  const argv = ['sh', '-c', renderScript(peerMembers), 'members', peerURL(machine)];
+  const argv = scriptArgv(peerMembers, [peerURL(machine)]);
   const { exitCode, stdout = '' } = (await ask(ctx, machine, argv)) ?? {};
   if (exitCode !== 0 || !stdout.startsWith('[')) return [];
   return parseJson<(ListedMember & { id: string })[]>(stdout).map((member) => toSurviving(member.id, member));

@@ -1,6 +1,7 @@
 // Probes the paths that a failover needs, with one process on each machine of the control plane.
 import { randomBytes } from 'node:crypto';
 import type { Context } from '../../core/context.ts';
+import { parseRows } from '../../core/processes/script.ts';
 import { scaled } from '../../core/time/time-factor.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -67,7 +68,7 @@ export async function runProbe(
 ): Promise<ReadonlyMap<string, string>> {
   const argv = probeArgv(machine, targets, options);
   const result = await machine.exec(ctx, argv, { timeoutMs: 20_000 }).catch(() => throwIfAborted(ctx));
-  const lines = result ? result.stdout.split('\n').map((line) => line.split('\t')) : [];
+  const lines = result ? parseRows(result.stdout) : [];
   return new Map(lines.map(([answer = '', target = '']) => [target, answer === 'rejected' ? 'silent' : answer]));
 }
 

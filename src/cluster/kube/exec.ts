@@ -5,6 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { parseJson } from '../../core/text.ts';
 import { probeSignals } from '../../core/time/probe-limit.ts';
 import { scaled, scaledTimeout } from '../../core/time/time-factor.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import type { V1Status } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { Refusal } from './client.ts';
@@ -52,8 +53,7 @@ export function execInPod(
 ): Promise<ExecExit> {
   const { stdin, responseTimeoutMs } = streams;
   const query = new URLSearchParams({ container, stdin: 'true', stdout: 'true', stderr: 'true' });
-  for (const word of stdin ? argv : ['sh', '-c', killOnDisconnectScript, 'quorate', ...argv])
-    query.append('command', word);
+  for (const word of stdin ? argv : scriptArgv(killOnDisconnectScript, argv)) query.append('command', word);
   const path = `${objectPath(RESOURCES.Pod, { namespace, name: pod, subresource: 'exec' })}?${query}`;
   return kube.use(`run ${argv[0]} in pod ${namespace}/${pod}`, async (transport) => {
     const { WebSocket } = await import('ws');

@@ -1,3 +1,4 @@
+# name: kill-on-disconnect
 # Runs its arguments until standard input closes: the kubelet kills nothing when a client disconnects.
 exec 3<&0
 "$@" </dev/null & program=$!

@@ -11,13 +11,12 @@ import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type DiskWrites, describeStall, stalledDisk } from '../../node/facts/disk-writes.ts';
 import { type HardwareReport, parseHardwareReport } from '../../node/facts/hardware-report.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { NODE_EXPORTER_PORT } from '../../spec/network/ports.ts';
 import { PROBE_CONCURRENCY } from '../network/network.ts';
 import type { Observation, ObservedMachine } from '../observed.ts';
 import readHardwareReportScript from './read-hardware-report.sh';
 
-const READ_SCRIPT = renderScript(readHardwareReportScript);
 const COMMAND_MS = 20_000;
 const CONNECT_SECONDS = 1;
 const SCRAPE_SECONDS = 5;
@@ -37,7 +36,7 @@ export async function readDiskWrites(
 
 /** Throws only ABORTED. */
 export async function readOwnReport(ctx: Context, fleet: Fleet, name: string): Promise<HardwareReport> {
-  return parseHardwareReport(await outputOf(ctx, fleet, name, ['sh', '-c', READ_SCRIPT, 'hardware-report']));
+  return parseHardwareReport(await outputOf(ctx, fleet, name, scriptArgv(readHardwareReportScript)));
 }
 
 /** Peers ask the machine's node exporter, whose port is closed to this host. Throws only ABORTED. */

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: facts
 # Prints what quorate wants to know of a machine, in records separated by tabs (machine-facts.ts reads them). Arguments:
 # paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
 # LOOK (look.pl) and NEXT_BOOT (next-boot.sh). SKIP_PINS leaves out which images are pinned.
@@ -113,7 +113,7 @@ done
 is_etcd_disk_away && fact etcd-disk away
 [ -d "$LOCAL_VOLUMES_DIR" ] && find -H "$LOCAL_VOLUMES_DIR" -maxdepth 0 \( -perm /077 -o ! -uid 0 \) -printf 'open-volumes\t%m\n'
 for file in /proc/[0-9]*/comm; do
-  read -r program < "$file"
+  read -r program < "$file" || continue
   case $program in
     etcd | kube-apiserver)
       pid=${file%/comm}
@@ -132,7 +132,7 @@ for file in /proc/[0-9]*/comm; do
   esac
 done 2>/dev/null
 # shellcheck source=/dev/null
-( . /etc/os-release; fact os-id "$ID"; fact os-version "$VERSION_ID"; fact os-name "$PRETTY_NAME" )
+( . /etc/os-release; fact os-id "${ID-}"; fact os-version "${VERSION_ID-}"; fact os-name "${PRETTY_NAME-}" )
 
 modules=
 [ -e /run/systemd/container ] || for name in $KERNEL_MODULES; do [ -d "/sys/module/$name" ] || modules="$modules $name"; done

@@ -1,14 +1,14 @@
 // Parses the facts of facts.sh about files, directories, drop-ins and installed programs.
+import type { Records } from '../../core/processes/script.ts';
 import { fromBase64 } from '../../core/text.ts';
 import { haveSameSettings } from '../../node/containerd/toml-settings.ts';
 import type { FileState, MachineFacts, Permissions } from '../../node/facts/facts.ts';
 import { CONTAINERD_CONFIG_PATH, WRITTEN_DIR } from '../../node/paths.ts';
-import type { RecordsOf } from './kernel-facts.ts';
 
 type BinaryFacts = Pick<MachineFacts, 'binaries' | 'deletedBinaries' | 'alteredBinaries'>;
 
 export function parseFileFacts(
-  of: RecordsOf,
+  of: Records,
 ): Pick<MachineFacts, 'files' | 'openDirectories' | 'hasOpenVolumes' | 'dropIns'> & BinaryFacts {
   const sums = new Map(of('sum').map(([sum = '', path = '']) => [path, sum]));
   const files = of('stat').map(([mode, mtime = '0', path = '', uid]): [string, FileState] => [
@@ -28,7 +28,7 @@ export function parseFileFacts(
 }
 
 /** NVIDIA's toolkit saves containerd's configuration in its own format whenever it adds its drop-in. */
-function ignoringFormat(files: MachineFacts['files'], of: RecordsOf): MachineFacts['files'] {
+function ignoringFormat(files: MachineFacts['files'], of: Records): MachineFacts['files'] {
   const [written, current] = of('containerd-config').map(([data = '']) => fromBase64(data));
   const [copy, seen] = [files[WRITTEN_DIR + CONTAINERD_CONFIG_PATH], files[CONTAINERD_CONFIG_PATH]];
   if (!(written && current && copy && seen && haveSameSettings(written, current))) return files;
@@ -41,7 +41,7 @@ function permissionsOf(mode = '0', uid = '0'): Permissions {
 }
 
 /** A deleted binary may still be running. It is reported as not installed, so that it gets reinstalled. */
-function parseBinaries(of: RecordsOf, sums: ReadonlyMap<string, string>): BinaryFacts {
+function parseBinaries(of: Records, sums: ReadonlyMap<string, string>): BinaryFacts {
   const stamp = JSON.parse(fromBase64(of('binaries')[0]?.[0] ?? '') || '{}') as MachineFacts['binaries'];
   const deleted = of('deleted').flat();
   const present = Object.entries(stamp).filter(([path]) => !deleted.includes(path));

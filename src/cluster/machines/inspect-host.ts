@@ -1,5 +1,7 @@
 // Diagnostic facts that plans do not use: what a host reaches, what uses its ports, how fast its disk is. Collected on
 // request, in the same round trip as the other facts.
+import { recordsOf } from '../../core/processes/script.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import inspectScript from './look.pl';
 import timeWrites from './time-writes.sh';
 import tryBpf from './try-bpf.sh';
@@ -68,15 +70,14 @@ export function inspectionEnvironment({
     LOOK_TARGETS: targets.join(' '),
     LOOK_DISK_MS: String(diskMs),
     LOOK_MODULES: modules.join(' '),
-    LOOK_BPF: bpf ? tryBpf : '',
-    LOOK_WRITES: timeWrites,
+    LOOK_BPF: bpf ? renderScript(tryBpf) : '',
+    LOOK_WRITES: renderScript(timeWrites),
   };
 }
 
 /** Parses the records of look.pl; undefined if it did not run to its end. */
 export function parseInspection(text: string): HostInspection | undefined {
-  const records = text.split('\n').map((line) => line.split('\t'));
-  const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
+  const of = recordsOf(text);
   if (of('looked').length === 0) return undefined;
   const [disk] = of('disk');
   const tunnels = of('vxlan').map(([port, address = '']) => ({ port: Number(port), address }));

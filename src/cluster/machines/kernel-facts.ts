@@ -1,9 +1,7 @@
 // Parses the kernel facts of facts.sh: file systems, nftables, sysctls and modules.
+import type { Records, Rows } from '../../core/processes/script.ts';
 import type { Disk, MachineFacts } from '../../node/facts/facts.ts';
 import { AUDIT_LOG_DIR, ETCD_DATA_DIR } from '../../node/paths.ts';
-
-/** The fields of the records of one kind. */
-export type RecordsOf = (kind: string) => readonly (readonly string[])[];
 
 /** A node writes little to these, and starts no container without them. runc needs /tmp for each exec probe. */
 export const WORKING_DIRECTORIES: readonly string[] = [
@@ -22,7 +20,7 @@ type KernelFacts = Pick<
   'disks' | 'unmeasured' | 'tables' | 'alteredTables' | 'unfilteredInterfaces' | 'sysctls' | 'unloadedModules'
 >;
 
-export function parseKernelFacts(of: RecordsOf): KernelFacts {
+export function parseKernelFacts(of: Records): KernelFacts {
   const lines = (kind: string) => of(kind).flatMap(([line]) => (line ? [line] : []));
   const [tables, unmeasured, alteredTables] = [lines('table'), lines('unmeasured'), lines('altered')];
   const unloadedModules = [...new Set(lines('unloaded'))];
@@ -40,7 +38,7 @@ export function parseKernelFacts(of: RecordsOf): KernelFacts {
 }
 
 /** The script prints a record for each directory. */
-function parseDisks(records: ReturnType<RecordsOf>): readonly Disk[] {
+function parseDisks(records: Rows): readonly Disk[] {
   const disks = new Map<string, Disk>();
   for (const [path = '', size, free, mountPoint = '', total, unused, mode, whole] of records) {
     const known = disks.get(mountPoint);

@@ -5,7 +5,7 @@ import { scaled } from '../../core/time/time-factor.ts';
 import { sleep } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { HardwareReport } from '../../node/facts/hardware-report.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Observation, ObservedMachine } from '../observed.ts';
 import { signOfLife } from '../view/evidence.ts';
@@ -90,7 +90,7 @@ async function pingFrom(
 ): Promise<readonly PingResult[]> {
   const others = targets.filter(({ name }) => name !== from);
   const addresses = others.map(({ address }) => address).sort();
-  const ping = (own: Context) => outputOf(own, fleet, from, ['sh', '-c', LOSS_SCRIPT, 'probe-loss', ...addresses]);
+  const ping = (own: Context) => outputOf(own, fleet, from, scriptArgv(LOSS_SCRIPT, addresses));
   return parsePings(await sharedValue(ctx, `pings ${from} ${addresses}`, ping), from, others);
 }
 

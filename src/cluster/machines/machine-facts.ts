@@ -3,6 +3,7 @@ import { archOfUname } from '../../artifacts/platform.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ExecResult } from '../../core/processes/command.ts';
+import { type Rows, recordsOf } from '../../core/processes/script.ts';
 import { firstLine, fromBase64, parseJson } from '../../core/text.ts';
 import { scaled } from '../../core/time/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -27,7 +28,7 @@ import { parseAdoptedMark } from '../../node/facts/layout.ts';
 import { parseLock } from '../../node/facts/lock-holder.ts';
 import { parseRewindMark } from '../../node/facts/rewind-mark.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/host/kernel-settings.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import type { ObservedMachine } from '../observed.ts';
 import { stallError } from './disk-writes.ts';
 import factsScript from './facts.sh';
@@ -107,7 +108,7 @@ export async function inspectMachine(
   { request, backupDirectory, nextBoot, skipPins, hostPackages, host }: ExtraFactsRequest = {},
 ): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'inspection' | 'ufwRules' | 'boot'>> {
   const before = Date.now();
-  const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
+  const args = [...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
   const env = {
     ...(request === undefined ? {} : inspectionEnvironment(request)),
     ...(backupDirectory === undefined ? {} : { BACKUP_DIRECTORY: backupDirectory }),
@@ -116,7 +117,8 @@ export async function inspectMachine(
     ...(hostPackages === undefined ? {} : { LISTED_PACKAGES: hostPackages.join(' ') }),
     ...host,
   };
-  const { stdout, stderr } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env }).catch(withoutRecords);
+  const options = { timeoutMs: 30_000, env };
+  const { stdout, stderr } = await runScript(ctx, machine, FACTS_SCRIPT, args, options).catch(withoutRecords);
   refuseIncomplete(machine.name, { stdout, stderr });
   // Uses the whole interval, not the command's own duration: the SSH login can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
@@ -158,8 +160,7 @@ export interface ClockReadInterval {
 
 /** Parses the script's records. */
 export function parseMachineFacts(text: string, address: string, at: ClockReadInterval): MachineFacts {
-  const records = recordsByKind(text);
-  const of = (kind: string) => records.get(kind) ?? [];
+  const of = recordsOf(text);
   const lines = (kind: string) => of(kind).flatMap(([line]) => (line ? [line] : []));
   const facts = Object.fromEntries(of('fact').map(([name = '', value = '']) => [name, value]));
   const number = (name: string) => Number(facts[name] ?? 0);
@@ -221,7 +222,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
   };
 }
 
-function parseVrrp(states: string[][], socket?: string): Pick<MachineFacts, 'vrrpStates' | 'lacksVrrpSocket'> {
+function parseVrrp(states: Rows, socket?: string): Pick<MachineFacts, 'vrrpStates' | 'lacksVrrpSocket'> {
   return {
     ...(states.length === 0 ? {} : { vrrpStates: Object.fromEntries(states) }),
     ...(socket === 'missing' ? { lacksVrrpSocket: true } : {}),
@@ -234,12 +235,12 @@ function etcdUserOf([uid, gid]: readonly string[] = []): Pick<MachineFacts, 'etc
 }
 
 /** Values in base64 by path. */
-function decoded(records: string[][]): Record<string, string> {
+function decoded(records: Rows): Record<string, string> {
   return Object.fromEntries(records.map(([path = '', data = '']) => [path, fromBase64(data)]));
 }
 
 /** PEM by path, from its lines. */
-function certificateFiles(lines: string[][]): Record<string, string> {
+function certificateFiles(lines: Rows): Record<string, string> {
   const files: Record<string, string> = {};
   for (const [path = '', line = ''] of lines) files[path] = `${files[path] ?? ''}${line}\n`;
   return files;
@@ -247,7 +248,7 @@ function certificateFiles(lines: string[][]): Record<string, string> {
 
 /** Ignores a damaged state file: the next attempt replaces it. */
 function parseBackup(
-  records: string[][],
+  records: Rows,
   missingBackups: readonly string[],
 ): Pick<MachineFacts, 'backup' | 'backupCopy' | 'missingBackups' | 'rehearsal'> {
   const texts = new Map(records.map(([name = '', data = '']) => [name, fromBase64(data)]));
@@ -262,7 +263,7 @@ function parseBackup(
   };
 }
 
-function parseJobs(records: string[][]): Pick<MachineFacts, 'jobs'> {
+function parseJobs(records: Rows): Pick<MachineFacts, 'jobs'> {
   const jobs = records.flatMap(([file = '', data = '']) => {
     const record = jobRecord.safeParse(parseJson(fromBase64(data)));
     return record.success ? [[file.replace(/\.json$/, ''), record.data] as const] : [];
@@ -282,18 +283,6 @@ function renewalOf(data: string | undefined): Pick<MachineFacts, 'renewal'> {
   } catch {
     return {};
   }
-}
-
-/** The fields of the records of each kind, in their order. */
-function recordsByKind(text: string): ReadonlyMap<string, string[][]> {
-  const records = new Map<string, string[][]>();
-  for (const line of text.split('\n')) {
-    const [kind = '', ...fields] = line.split('\t');
-    const others = records.get(kind);
-    if (others === undefined) records.set(kind, [fields]);
-    else others.push(fields);
-  }
-  return records;
 }
 
 /** Only a difference beyond the duration of the reading is certain to be skew. */

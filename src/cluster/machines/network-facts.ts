@@ -1,10 +1,10 @@
 // Parses the network facts of facts.sh: addresses and routes.
+import type { Records } from '../../core/processes/script.ts';
 import type { LinkNetwork, MachineFacts } from '../../node/facts/facts.ts';
 import { formatCidr, parseCidr } from '../../spec/network/cidr.ts';
-import type { RecordsOf } from './kernel-facts.ts';
 
 export function parseNetworkFacts(
-  of: RecordsOf,
+  of: Records,
   address: string,
 ): Pick<MachineFacts, 'interface' | 'addresses' | 'networks' | 'addresses6' | 'advertisedInterfaces'> {
   const listed = (kind: string) => of(kind).map(([name = '', cidr = '']) => ({ name, ip: cidr.split('/')[0] ?? '' }));
@@ -19,7 +19,7 @@ export function parseNetworkFacts(
   };
 }
 
-function linkNetworks(of: RecordsOf): readonly LinkNetwork[] {
+function linkNetworks(of: Records): readonly LinkNetwork[] {
   // A /32 address, such as a virtual IP that the machine holds, says nothing about its neighbours.
   const subnets = of('address').filter(([, cidr = '']) => cidr.includes('/') && !cidr.endsWith('/32'));
   const networks = [...subnets, ...of('on-link')].flatMap(([device = '', text = '']) => {

@@ -1,5 +1,6 @@
 // The configuration that a machine will boot with, as next-boot.sh prints it.
 import { basename } from 'node:path/posix';
+import { recordsOf } from '../../core/processes/script.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import nextBootScript from './next-boot.sh';
 
@@ -59,8 +60,7 @@ export interface NextBoot {
 
 /** Undefined if the script did not run to its end. */
 export function parseNextBoot(output: string): NextBoot | undefined {
-  const records = output.split('\n').flatMap((line) => (line.startsWith('boot\t') ? [line.split('\t').slice(1)] : []));
-  const of = (kind: string) => records.filter(([first]) => first === kind).map(([, ...fields]) => fields);
+  const of = recordsOf(recordsOf(output)('boot'));
   const lines = (kind: string) => of(kind).map(([file = '', n, text = '']) => ({ file, number: Number(n), text }));
   const words = (kind: string) => of(kind).map(([word = '']) => word);
   if (of('complete').length === 0) return undefined;

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: probe-loss
 # Pings each address for about a second, all at once.
 # Pings to a dead neighbour stay in the send buffer until ARP gives up, and ping would wait while that is full.
 for address; do

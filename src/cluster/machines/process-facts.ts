@@ -1,5 +1,6 @@
 // The facts about a machine's components and their processes.
 
+import type { Records, Rows } from '../../core/processes/script.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
 import { parseLayout } from '../../node/facts/layout.ts';
 import { parsePortHolders } from './port-holders.ts';
@@ -8,10 +9,10 @@ import { parsePortHolders } from './port-holders.ts';
 const TICK_MS = 10;
 
 /** In ticks since the boot. */
-const ownStart = (records: string[][]): number => Number(records.find(([name]) => name === 'self')?.[1]);
+const ownStart = (records: Rows): number => Number(records.find(([name]) => name === 'self')?.[1]);
 
 /** Counts back from the script's own start, so that a clock that was set since the boot does not matter. */
-export function parseStarts(records: string[][], nowMs: number): Pick<MachineFacts, 'startedMs'> {
+export function parseStarts(records: Rows, nowMs: number): Pick<MachineFacts, 'startedMs'> {
   const nowTicks = ownStart(records);
   const startedMs: Record<string, number> = {};
   for (const [name = '', ticks] of records.filter(([name]) => name !== 'self')) {
@@ -22,7 +23,7 @@ export function parseStarts(records: string[][], nowMs: number): Pick<MachineFac
   return Object.keys(startedMs).length === 0 ? {} : { startedMs };
 }
 
-export function parseComponents(of: (kind: string) => string[][]): Pick<MachineFacts, 'layout' | 'portHolders'> {
+export function parseComponents(of: Records): Pick<MachineFacts, 'layout' | 'portHolders'> {
   const layout = parseLayout(of('layout'));
   return { layout, ...parsePortHolders(of('listener'), layout, ownStart(of('started'))) };
 }

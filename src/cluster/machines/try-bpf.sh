@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: try-bpf
 # Prints what the kernel lacks of the features that Cilium needs, one on each line.
 [ -e /sys/kernel/btf/vmlinux ] || echo BTF
 grep -qw bpf /proc/filesystems || echo 'the bpf system call'

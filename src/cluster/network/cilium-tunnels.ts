@@ -1,6 +1,6 @@
 // Cilium: every agent has a health endpoint in the pod network, and probes the endpoints of all other agents.
 
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../node/scripts/script.ts';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/network/ports.ts';
 import { withoutCluster } from '../cilium/hubble/flow.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -24,7 +24,7 @@ export async function ciliumChecks(kube: KubeClient): Promise<TunnelCheckFactory
     const known = others.filter((name) => (targets.get(name) ?? []).length > 0);
     return {
       targets: known.flatMap((name) => targets.get(name) ?? []),
-      command: ['sh', '-c', ASK_AGENT],
+      command: scriptArgv(ASK_AGENT),
       read: (records) =>
         known.flatMap((to): ProbedConnection[] => {
           const answers = (targets.get(to) ?? []).flatMap((target) => answersOf(records, target));

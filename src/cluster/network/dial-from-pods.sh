@@ -1,3 +1,4 @@
+# name: dial-from-pods
 # Defines dial_from_pods, which cluster/observe/dial.ts runs beside its other probes.
 . lib/pod-networks.sh
 

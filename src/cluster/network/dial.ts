@@ -1,15 +1,17 @@
 // The connections that one node tries, in one command.
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
+import type { Rows } from '../../core/processes/script.ts';
+import { parseRows } from '../../core/processes/script.ts';
 import { shellJoin } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { KUBELET_PORT } from '../../spec/network/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { probeArgv } from '../failover/probe.ts';
 import dialFromPodsScript from './dial-from-pods.sh';
 import type { ProbedConnection } from './network.ts';
-import type { TunnelCheck, TunnelRecords } from './tunnels.ts';
+import type { TunnelCheck } from './tunnels.ts';
 
 /** A pod that listens on a port which every pod may reach; one that is not ready may refuse the connection. */
 export interface DnsPod {
@@ -39,7 +41,6 @@ export interface DialResults {
 export const UNENTERED = 'unentered';
 const DNS_PORT = 53;
 const CONNECT_MS = 5_000;
-const DIAL_FROM_PODS = renderScript(dialFromPodsScript);
 
 /** Returns a result for every connection in the errand, `unchecked` if it was not probed. Throws ABORTED. */
 export async function dial(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<DialResults> {
@@ -76,16 +77,17 @@ async function run(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<Dia
   const machine = fleet.machine(from);
   const probe = (some: readonly string[]) => shellJoin(probeArgv(machine, some, { durationMs: CONNECT_MS }));
   const inPod = probe(pods.map((pod) => `${podTarget(pod)} pod`));
-  const fromPods = `${DIAL_FROM_PODS}dial_from_pods ${inPod} || ${probe(pods.map(podTarget))}`;
+  const fromPods = `dial_from_pods ${inPod} || ${probe(pods.map(podTarget))}`;
   const together = [
+    dialFromPodsScript,
     ...(ofMachine.length > 0 ? [`${probe(ofMachine)} &`] : []),
     ...(command ? [`${shellJoin(command)} &`] : []),
     ...(isFromPods ? [fromPods] : []),
     'wait',
   ].join('\n');
   try {
-    const { stdout } = await machine.exec(ctx, ['sh', '-c', together, 'dial'], { timeoutMs: 20_000 });
-    const records = stdout.split('\n').map((line) => line.split('\t'));
+    const { stdout } = await runScript(ctx, machine, together, [], { timeoutMs: 20_000 });
+    const records = parseRows(stdout);
     return {
       from,
       paths: [...kubeletPaths(errand, records), ...podPaths(errand, records), ...(tunnels?.read(records) ?? [])],
@@ -98,14 +100,14 @@ async function run(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<Dia
 }
 
 /** What probe-paths.pl says of a target: nothing if it was not probed, and one answer for each pod that tried. */
-export function answersOf(records: TunnelRecords, target: string): readonly string[] {
+export function answersOf(records: Rows, target: string): readonly string[] {
   return records.filter((record) => record[1] === target).map(([answer = '']) => answer);
 }
 
 const kubeletTarget = ({ address }: MachineSpec): string => `${address} ${KUBELET_PORT}`;
 const podTarget = ({ ip }: DnsPod): string => `${ip} ${DNS_PORT}`;
 
-function kubeletPaths({ from, kubelets }: DialRequest, records: TunnelRecords): readonly ProbedConnection[] {
+function kubeletPaths({ from, kubelets }: DialRequest, records: Rows): readonly ProbedConnection[] {
   return kubelets.flatMap((machine): ProbedConnection[] => {
     const [answer] = answersOf(records, kubeletTarget(machine));
     if (answer === undefined) return [];
@@ -113,7 +115,7 @@ function kubeletPaths({ from, kubelets }: DialRequest, records: TunnelRecords): 
   });
 }
 
-function podPaths({ from, pods }: DialRequest, records: TunnelRecords): readonly ProbedConnection[] {
+function podPaths({ from, pods }: DialRequest, records: Rows): readonly ProbedConnection[] {
   if (records.some(([kind]) => kind === UNENTERED)) return [];
   return pods.flatMap((pod): ProbedConnection[] => {
     const ofMachine = answersOf(records, podTarget(pod));

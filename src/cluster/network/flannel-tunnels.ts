@@ -1,11 +1,12 @@
 // flannel's tunnels: a VXLAN device on each node, and kernel entries that locate the pods of other nodes.
+import type { Rows } from '../../core/processes/script.ts';
 import { parseJson } from '../../core/text.ts';
 import type { V1Node } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import askByArp from './ask-by-arp.pl';
 import compareEntries from './flannel-entries.pl';
 import type { ProbedConnection } from './network.ts';
-import type { TunnelCheckFactory, TunnelRecords } from './tunnels.ts';
+import type { TunnelCheckFactory } from './tunnels.ts';
 
 /** A node's tunnel endpoint, which every other node has to know. */
 interface TunnelEnd {
@@ -64,7 +65,7 @@ function digestOf(ends: readonly TunnelEnd[]): string {
 const deviceAddress = ({ subnet }: TunnelEnd): string => subnet.replace(/\/.*/, '');
 
 function readAnswers(
-  records: TunnelRecords,
+  records: Rows,
   own: TunnelEnd,
   ends: readonly TunnelEnd[],
   asked: readonly TunnelEnd[],

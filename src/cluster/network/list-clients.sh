@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: list-clients
 # Prints the source addresses of tracked connections to the networks in its arguments, each once.
 set -e
 for network; do

@@ -4,6 +4,7 @@ import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { familyOf, sourceEnforcerOf, sourceRules } from '../../spec/network/allowed-sources.ts';
 import { meshOf } from '../../spec/network/mesh.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
@@ -27,9 +28,11 @@ export async function outsideClients({ ctx, fleet, observed }: Input): Promise<r
   if (cilium?.routing === 'native') return [`with native routing, other networks may have routes to pods; ${ADMIT}`];
   if (cilium?.kubeProxyReplacement)
     return [`without kube-proxy, netfilter does not see which other networks connect to pods; ${ADMIT}`];
-  const argv = ['sh', '-c', listClients, 'list-clients', ...sourceRules(spec).flatMap((rule) => rule.destinations)];
   const nodes = spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts?.cluster !== undefined);
-  const lists = await mapLimit(nodes, MACHINES_AT_ONCE, ({ name }) => fleet.machine(name).exec(ctx, argv));
+  const destinations = sourceRules(spec).flatMap((rule) => rule.destinations);
+  const lists = await mapLimit(nodes, MACHINES_AT_ONCE, ({ name }) =>
+    runScript(ctx, fleet.machine(name), listClients, destinations),
+  );
   const inside = insiders(spec, observed);
   const seen = new Set(lists.flatMap(({ stdout }) => stdout.match(/\S+/g) ?? []));
   const clients = [...seen].filter((address) => !inside.check(address, typeOf(address))).sort();

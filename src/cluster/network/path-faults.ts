@@ -3,7 +3,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../node/scripts/script.ts';
 import { ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/network/ports.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -48,7 +48,7 @@ export async function probePathFaults(
       });
       if (targets.length === 0) return [];
       const addresses = targets.map(({ to, port }) => `${to.address} ${port}`);
-      const output = await run(ctx, fleet, from, ['bash', '-c', SIZES_SCRIPT, 'probe-sizes', ...addresses]);
+      const output = await run(ctx, fleet, from, scriptArgv(SIZES_SCRIPT, addresses));
       return targets.flatMap(({ to, port }) => sizeFault(from, to, port, output) ?? []);
     }),
     unheardMembers(ctx, fleet, observed, suspects),

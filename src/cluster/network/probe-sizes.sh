@@ -1,4 +1,5 @@
 #!/bin/bash
+# name: probe-sizes
 # Sends requests of several sizes to each `HOST PORT` argument, and prints `HOST PORT SIZE` for each that arrives.
 # They are malformed, so a server closes the connection once the first packet is there. That needs no large response.
 # Prints `HOST PORT SIZE lost` for a request that times out although the server responds to the smallest one.

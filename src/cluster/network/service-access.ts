@@ -2,9 +2,10 @@
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
+import { recordsOf } from '../../core/processes/script.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import type { KubeClient } from '../kube/client.ts';
 import type { Observation } from '../observed.ts';
 import { UNENTERED } from './dial.ts';
@@ -56,18 +57,10 @@ async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAcce
   const { cni, apiServiceIP, dnsDomain } = fleet.spec.networking;
   // Where policies are enforced, they would drop probes sent from a user's pod and attribute the drops to that pod.
   const first = cni === 'flannel' ? 'pod' : 'machine';
-  const argv = [
-    'sh',
-    '-c',
-    SERVICES_SCRIPT,
-    'use',
-    first,
-    `${apiServiceIP} 443`,
-    `kubernetes.default.svc.${dnsDomain}`,
-    '53',
-  ];
+  const args = [first, `${apiServiceIP} 443`, `kubernetes.default.svc.${dnsDomain}`, '53'];
   try {
-    const { stdout, stderr } = await fleet.machine(node).exec(ctx, argv, { timeoutMs: 20_000, allowFailure: true });
+    const options = { timeoutMs: 20_000, allowFailure: true };
+    const { stdout, stderr } = await runScript(ctx, fleet.machine(node), SERVICES_SCRIPT, args, options);
     const attempts = parseAttempts(stdout, apiServiceIP).map(withoutLoopback);
     return attempts.length > 0 ? { node, attempts } : { node, attempts, error: firstLine(stderr) || 'no output' };
   } catch (error) {
@@ -78,10 +71,10 @@ async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAcce
 
 /** `address`: what the name has to resolve to. None if a pod could not try: the machine's result must not stand in. */
 export function parseAttempts(output: string, address: string): readonly ServiceAttempt[] {
-  const records = output.split('\n').map((line) => line.split('\t'));
-  if (records.some(([kind]) => kind === UNENTERED)) return [];
-  return records.flatMap(([kind, origin, servers = '', service, resolved = 'none']): ServiceAttempt[] => {
-    if (kind !== 'used' || service === undefined) return [];
+  const of = recordsOf(output);
+  if (of(UNENTERED).length > 0) return [];
+  return of('used').flatMap(([origin, servers = '', service, resolved = 'none']): ServiceAttempt[] => {
+    if (service === undefined) return [];
     const dns = resolved.split(',').includes(address) ? 'ok' : /^\d/.test(resolved) ? 'another address' : resolved;
     return [
       { origin: origin === 'pod' ? 'pod' : 'machine', service, dns, servers: servers.split(',').filter(Boolean) },

@@ -1,12 +1,10 @@
 // Whether nodes reach each other's pods. Probes the address that each node has in the pod network, so needs no pod.
+import type { Rows } from '../../core/processes/script.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { ciliumChecks } from './cilium-tunnels.ts';
 import { flannelChecks } from './flannel-tunnels.ts';
 import type { ProbedConnection } from './network.ts';
-
-/** Lines that scripts printed, as fields. */
-export type TunnelRecords = readonly (readonly string[])[];
 
 /** What one node does to check its connections to others. */
 export interface TunnelCheck {
@@ -15,9 +13,9 @@ export interface TunnelCheck {
   /** An additional command to run. */
   readonly command?: readonly string[];
   /** Reads the output of probe-paths.pl and of `command`. */
-  read(records: TunnelRecords): readonly ProbedConnection[];
+  read(records: Rows): readonly ProbedConnection[];
   /** Other nodes that may be unreachable, and need a probe. */
-  suspects?(records: TunnelRecords): readonly string[];
+  suspects?(records: Rows): readonly string[];
 }
 
 export type TunnelCheckFactory = (node: string, others: readonly string[]) => TunnelCheck;

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: use-services
 # Connects to the `kubernetes` Service, and resolves its name with the DNS servers that the kubelet gives to pods.
 # Arguments: who tries first, `pod` or `machine`; the Service's `ADDRESS PORT`; its name; the DNS port. If that fails,
 # both try. Prints `used machine|pod SERVERS SERVICE DNS` for each network.

@@ -5,6 +5,7 @@ import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { parseJson } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { flagOf } from '../../node/facts/layout.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { isOlder } from '../../spec/versions/versions.ts';
 import { connectTo, readOperatorKubeconfig } from '../kube/connect.ts';
@@ -66,13 +67,8 @@ export async function readRemovedApis(
     const server = machines[machine.name]?.facts?.layout.components['kube-apiserver'];
     const log = flagOf(server, 'audit-log-path');
     if (!log?.startsWith('/') || removedApisIn(text, '', to).length === 0) return;
-    audits.push(
-      (
-        await machine.exec(ctx, ['sh', '-c', removedApiRequestsScript, 'audit', String(server?.pid), log], {
-          allowFailure: true,
-        })
-      ).stdout,
-    );
+    const args = [String(server?.pid), log];
+    audits.push((await runScript(ctx, machine, removedApiRequestsScript, args, { allowFailure: true })).stdout);
   };
   const running = fleet.controlPlanes.filter(
     ({ name }) => machines[name]?.facts?.running.includes('kube-apiserver') ?? true,

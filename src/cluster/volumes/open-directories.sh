@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: open-directories
 # Prints the directories with volumes that others than root can enter: `own` or `shared`, a tab, and the path.
 # Arguments: the directories, --, the paths of volumes.
 . lib/private-volumes.sh

@@ -11,7 +11,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { addonsOf } from '../../node/addons/catalogue.ts';
 import { LOCAL_PATH_CONFIG, LOCAL_PATH_NAMESPACE, localPath } from '../../node/addons/local-path/local-path.ts';
 import { LOCAL_VOLUMES_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { isNode } from '../../spec/types.ts';
 import type { Finding } from '../findings/finding.ts';
 import { addonKey } from '../kube/addons.ts';
@@ -82,8 +82,8 @@ export async function openDirectoriesOn(
     ),
   ]);
   const directories = [...new Set([...roots, ...volumes.map((path) => dirname(path))])];
-  const argv = ['sh', '-c', renderScript(script), 'open-directories', ...directories, '--', ...new Set(content)];
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 10_000 });
+  const args = [...directories, '--', ...new Set(content)];
+  const { stdout } = await runScript(ctx, machine, script, args, { timeoutMs: 10_000 });
   return [...stdout.matchAll(/^(own|shared)\t(.+)$/gm)]
     .map(([, kind, path = '']) => ({ machine: machine.name, path, kind: kind as OpenDirectory['kind'] }))
     .filter(({ path }) => directories.includes(path));

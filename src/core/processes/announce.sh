@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: announce
 # Records its identity and becomes a program, which keeps pid and start time. If quorate is killed, its next run finds
 # the program by that file. Arguments: process file, log, argv.
 set -eu

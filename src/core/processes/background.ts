@@ -7,9 +7,10 @@ import { PROCESS_SUFFIX } from '../files/scratch.ts';
 import announceScript from './announce.sh';
 import { describeExit, type ExecResult, runCommand } from './command.ts';
 import endWithParent from './end-with-parent.sh';
+import { shellArgv } from './script.ts';
 
 /** Before an argv: its program is killed when this process dies. */
-export const ENDS_WITH_PARENT: readonly string[] = ['sh', '-c', endWithParent, 'sh'];
+export const ENDS_WITH_PARENT: readonly string[] = shellArgv(endWithParent);
 
 /** Lines of a log that an error shows. */
 const LOG_LINES = 6;
@@ -34,7 +35,7 @@ export async function startBackground(
 ): Promise<BackgroundProcess> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const log = join(directory, `${name}.log`);
-  const announce = ['sh', '-c', announceScript, 'sh', join(directory, `${name}${PROCESS_SUFFIX}`), log];
+  const announce = shellArgv(announceScript, [join(directory, `${name}${PROCESS_SUFFIX}`), log]);
   const options = { timeoutMs: 0, allowFailure: true, env };
   const run = (own: Context) => runCommand(own, [...ENDS_WITH_PARENT, ...announce, ...argv], options);
   return inBackground(ctx, name, run, () => readFile(log, 'utf8').catch(() => ''));

@@ -9,6 +9,7 @@ import { shellJoin } from '../text.ts';
 import { scaled } from '../time/time-factor.ts';
 import { abortable, abortError, formatDuration } from '../time/wait.ts';
 import { type Ended, startChild } from './child.ts';
+import { withoutScripts } from './script.ts';
 
 export interface ExecOptions {
   /** Standard input; a `{ file }` of this host is streamed. Secrets travel this way, never in argv. */
@@ -57,7 +58,7 @@ export type CommandLabel = Pick<ExecResult, 'machine' | 'argv'>;
 
 export const DEFAULT_TIMEOUT_MS = 60_000;
 const MAX_CAPTURE_BYTES = 64 * 1024 * 1024;
-/** Scripts travel as one argument; events only need to show which one it was. */
+/** A Perl or awk program travels as one argument; events only need to show which one it was. */
 const MAX_ARGUMENT = 400;
 
 /**
@@ -163,7 +164,7 @@ export function emitFinished(
     argument.length <= MAX_ARGUMENT ? argument : `${argument.slice(0, MAX_ARGUMENT)}… (${argument.length} characters)`;
   ctx.emit('command.finished', {
     ...(machine === null ? {} : { machine }),
-    argv: argv.map((argument) => shortened(ctx.redactor.redact(argument))),
+    argv: withoutScripts(argv).map((argument) => shortened(ctx.redactor.redact(argument))),
     exitCode,
     durationMs,
     ...(timedOut ? { timedOut } : {}),
@@ -201,12 +202,13 @@ export function commandError(
   result: ExecResult,
   how: string,
 ): QuorateError {
-  const command = ctx.redactor.redact(shellJoin(result.argv)).replace(/\s+/g, ' ');
+  const argv = withoutScripts(result.argv);
+  const command = ctx.redactor.redact(shellJoin(argv)).replace(/\s+/g, ' ');
   const shown = command.length <= 160 ? command : `${command.slice(0, 157)}...`;
   const where = result.machine === null ? '' : ` on ${result.machine}`;
   const output = ctx.redactor.redact((result.stderr.trim() || result.stdout.trim()).slice(-800));
   return new QuorateError(code, `${shown}${where} ${how}${output === '' ? '' : `:\n${output}`}`, {
-    data: { ...result, argv: result.argv.map((a) => ctx.redactor.redact(a)), stdout: '', stderr: output },
+    data: { ...result, argv: argv.map((a) => ctx.redactor.redact(a)), stdout: '', stderr: output },
   });
 }
 

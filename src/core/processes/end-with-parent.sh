@@ -1,5 +1,6 @@
-#!/bin/sh
+# name: end-with-parent
 # Becomes a program that is killed when its parent dies. Arguments: argv.
+set -u
 if setpriv --pdeathsig KILL true 2> /dev/null; then exec setpriv --pdeathsig KILL "$@"; fi
 # macOS and BusyBox have no such option.
 (

@@ -1,7 +1,8 @@
 import tryBpf from '../../cluster/machines/try-bpf.sh';
+import { recordsOf } from '../../core/processes/script.ts';
 import { parseCgroupFacts } from '../../node/facts/cgroup-facts.ts';
 import { MINIMUM_SYSCTLS } from '../../node/host/kernel-settings.ts';
-import { libraryCall } from '../../node/scripts/script.ts';
+import { libraryCall, scriptArgv } from '../../node/scripts/script.ts';
 import { cgroupProblem } from '../cgroups.ts';
 import type { Host } from './host.ts';
 import { failed, type HostCheck, ok, skipped, unchecked, warning } from './types.ts';
@@ -63,7 +64,7 @@ export const ciliumCheck: HostCheck = {
   run: async (ctx, { host, spec }) => {
     if (spec.networking.cni !== 'cilium') return skipped('the cluster has another pod network');
     if (!host.isRoot) return unchecked('testing BPF needs root');
-    const { exitCode, stdout, stderr } = await host.run(ctx, ['sh', '-c', tryBpf]);
+    const { exitCode, stdout, stderr } = await host.run(ctx, scriptArgv(tryBpf));
     if (exitCode !== 0) return unchecked(`the test failed to run: ${stderr.trim()}`);
     const hasTree = await hasFilesystem(host, 'cgroup2');
     const missing = [...stdout.split('\n'), hasTree ? '' : 'cgroup v2'].filter((text) => text !== '').join(', ');
@@ -98,9 +99,9 @@ export const cgroupCheck: HostCheck = {
   title: 'the cgroup controllers for pods are enabled',
   onlyLocal: true,
   run: async (ctx, { host }) => {
-    const { exitCode, stdout, stderr } = await host.run(ctx, ['sh', '-c', CGROUP_SCRIPT]);
+    const { exitCode, stdout, stderr } = await host.run(ctx, scriptArgv(CGROUP_SCRIPT));
     if (exitCode !== 0) return unchecked(`the test failed to run: ${stderr.trim()}`);
-    const facts = parseCgroupFacts(stdout.split('\n').map((line) => line.split('\t').slice(1)));
+    const facts = parseCgroupFacts(recordsOf(stdout)('cgroup'));
     const problem = cgroupProblem(facts);
     return problem === undefined ? ok(`cgroup ${facts.cgroup}`) : failed(problem.what, problem.fix);
   },

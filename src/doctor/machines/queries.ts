@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { dnsServersToQuery } from './dns.ts';
 import { virtualIpToQuery } from './owner.ts';
 import queryArp from './query-arp.sh';
@@ -37,8 +37,8 @@ async function query(
 ): Promise<QueryResults> {
   const entries = await Promise.all(
     addresses.map(async (address) => {
-      const argv = ['bash', '-c', renderScript(script), 'query', address];
-      const result = await machine.exec(ctx, argv, { timeoutMs: 30_000 }).catch(() => throwIfAborted(ctx));
+      const options = { timeoutMs: 30_000 };
+      const result = await runScript(ctx, machine, script, [address], options).catch(() => throwIfAborted(ctx));
       const word = result ? result.stdout.trim() : '';
       return word === 'responds' || word === 'silent' ? [[address, word] as const] : [];
     }),

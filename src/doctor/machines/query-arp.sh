@@ -1,4 +1,5 @@
 #!/bin/bash
+# name: query-arp
 # shellcheck shell=bash
 # Prints `responds` if a device on this machine's link has the address $1, `silent` if none has, or nothing if unknown.
 # A datagram to the discard port makes the kernel send ARP requests. It takes 8 s to give up a stale entry.

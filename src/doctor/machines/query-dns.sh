@@ -1,4 +1,5 @@
 #!/bin/bash
+# name: query-dns
 # shellcheck shell=bash
 # Sends a query to the DNS server $1, and prints `responds` or `silent`. A bare host has no dig, but it has bash.
 # The A record of localhost (RFC 1035, 4.1): a server can respond to it without the internet.

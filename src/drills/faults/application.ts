@@ -3,6 +3,7 @@ import { fenceNode, unfenceNode } from '../../change/fencing/fence-node.ts';
 import { fencedBootOf } from '../../cluster/fencing/fence.ts';
 import { readNode } from '../../cluster/observe/read-node.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { gatewayReplicas } from '../probes/application.ts';
 import { type Fault, forEachTarget } from './fault.ts';
 import { powerOff } from './power.ts';
@@ -16,7 +17,7 @@ export const gatewayKill: Fault = {
       const pod = (await gatewayReplicas(await tools.kube(ctx))).find(({ spec }) => spec?.nodeName === name);
       const id = /[0-9a-f]{64}$/.exec(pod?.status?.containerStatuses?.[0]?.containerID ?? '')?.[0];
       if (id === undefined) throw new QuorateError('DRILL_FAULT_FAILED', `${name} has no ready gateway replica`);
-      await tools.fleet.machine(name).exec(ctx, ['sh', '-c', killContainerScript, 'kill-container', id]);
+      await runScript(ctx, tools.fleet.machine(name), killContainerScript, [id]);
     }),
   // The kubelet restarts the container.
   heal: async () => {},

@@ -5,6 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { timeoutSignal } from '../../core/time/time-factor.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../../machines/systemd.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { type MachineSpec, workloadMachines } from '../../spec/types.ts';
 import { type ActiveFault, type Fault, forEachTarget } from './fault.ts';
 import { packetVariables } from './network.ts';
@@ -104,8 +105,7 @@ async function reboot(ctx: Context, tools: Toolbox, name: string): Promise<void>
 async function untilBack(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const wait = { condition: `${name} is reachable again`, deadlineMs: REBOOT_DEADLINE_MS, intervalMs: 2_000 };
   await waitFor(ctx, wait, async () => {
-    const argv = ['sh', '-c', SHUTDOWN_CHECK_SCRIPT];
-    const { stdout } = await tools.fleet.machine(name).exec(ctx, argv, { timeoutMs: 5_000 });
+    const { stdout } = await runScript(ctx, tools.fleet.machine(name), SHUTDOWN_CHECK_SCRIPT, [], { timeoutMs: 5_000 });
     return stdout.trim() || true;
   });
 }

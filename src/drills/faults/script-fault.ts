@@ -7,7 +7,7 @@ import { lastLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { FileContent } from '../../machines/machine.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
-import { renderScript, type ScriptConstants } from '../../node/scripts/script.ts';
+import { renderScript, runScript, type ScriptConstants } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { type ActiveFault, type Fault, type FaultOptions, forEachTarget } from './fault.ts';
 import component from './scripts/lib/component.sh';
@@ -42,9 +42,9 @@ export function scriptFault({ script, variables, ...about }: ScriptFault): Scrip
     return renderScript(script, { ...variables?.(machine, fault, fleet), ...own }, LIBRARY);
   };
   const runOn = async (ctx: Context, { fleet }: Toolbox, fault: ActiveFault, machine: MachineSpec, what: string) => {
-    const argv = ['sh', '-c', render(machine, fault, fleet), 'fault', what];
+    const text = render(machine, fault, fleet);
     const options = { allowFailure: true, timeoutMs: SCRIPT_TIMEOUT_MS };
-    const { exitCode, stdout, stderr } = await fleet.machine(machine.name).exec(ctx, argv, options);
+    const { exitCode, stdout, stderr } = await runScript(ctx, fleet.machine(machine.name), text, [what], options);
     if (exitCode === 0) return;
     const reason = lastLine(stderr) || lastLine(stdout) || `exit code ${exitCode}`;
     throw new QuorateError('DRILL_FAULT_FAILED', `${machine.name}: ${reason}`);
@@ -87,8 +87,8 @@ export async function findSkipReason(
   scriptFor: (machine: MachineSpec) => string,
 ): Promise<string | undefined> {
   for (const machine of targets) {
-    const argv = ['sh', '-c', scriptFor(machine), 'fault', 'why_not'];
-    const { stdout } = await fleet.machine(machine.name).exec(ctx, argv, { allowFailure: true });
+    const remote = fleet.machine(machine.name);
+    const { stdout } = await runScript(ctx, remote, scriptFor(machine), ['why_not'], { allowFailure: true });
     if (stdout.trim() !== '') return `${machine.name}: ${stdout.trim()}`;
   }
   return undefined;

@@ -6,6 +6,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { Layout, LayoutComponentName } from '../../node/facts/layout.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
 import missingCommandsScript from '../../node/scripts/missing-commands.sh';
+import { runScript } from '../../node/scripts/script.ts';
 import { API_SERVER_PORT, ETCD_PEER_PORT } from '../../spec/network/ports.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
@@ -80,7 +81,7 @@ async function missingBinaries(ctx: Context, fleet: Fleet, machine: string): Pro
   const known = askedOf(fleet).get(machine);
   if (known !== undefined) return known;
   const names = new Set([PROBE_BINARY, ...Object.values(BINARIES).flat()]);
-  const { stdout } = await fleet.machine(machine).exec(ctx, ['sh', '-c', missingCommandsScript, 'binaries', ...names]);
+  const { stdout } = await runScript(ctx, fleet.machine(machine), missingCommandsScript, [...names]);
   const missing = stdout.split('\n');
   askedOf(fleet).set(machine, missing);
   return missing;

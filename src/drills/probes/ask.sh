@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: ask
 # Arguments: address:port and path. Reads ids and prints `id status`, 0 for no response. One shell sends all requests: a
 # command for each would cost more than all other probes.
 ask() {

@@ -7,7 +7,7 @@ import { lineReporter } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HAPROXY_STATS_SOCKET } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../node/scripts/script.ts';
 import { loadBalancers } from '../../spec/types.ts';
 import type { LeaseValue, StateRecord } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
@@ -106,7 +106,7 @@ export function followVip(ctx: Context, fleet: Fleet, write: WriteState): readon
   return loadBalancers(fleet.spec).map(({ name }) => {
     let isListed = false;
     let wasThere = false;
-    return followLines(ctx, fleet.machine(name), ['sh', '-c', ADDRESS_SCRIPT], {
+    return followLines(ctx, fleet.machine(name), scriptArgv(ADDRESS_SCRIPT), {
       started: () => {
         isListed = false;
         wasThere = false;

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: watch-addresses
 # Prints the machine's addresses, $END_OF_LIST, and then each change, which the kernel reports (rtnetlink). The monitor
 # starts first, so that no change is missed.
 ip -o -4 monitor address &

@@ -6,6 +6,7 @@ import { hostPort } from '../../core/network/host-port.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { type ClusterSpec, isNode, type MachineSpec, workloadMachines } from '../../spec/types.ts';
 import { NAMESPACE } from './api.ts';
 import askScript from './ask.sh';
@@ -109,7 +110,7 @@ function insideClient(ctx: Context, machine: Machine, { clusterIp, port }: Servi
   let reason = 'no connection to the machine yet';
   let count = 0;
   const start = () =>
-    followLines(ctx, machine, ['sh', '-c', askScript, 'ask', hostPort(clusterIp, port), HEALTH_PATH], {
+    followLines(ctx, machine, scriptArgv(askScript, [hostPort(clusterIp, port), HEALTH_PATH]), {
       line: (text) => {
         const [id = '', status = '0'] = text.split(' ');
         const answer: Reply = { kind: 'answer', status: Number(status), body: '' };

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: in-pod
 # Runs a command in the network of the pod that has an address. Arguments: the address, then the command.
 # The command gets the address as its last argument only if that pod was found.
 . lib/pod-networks.sh

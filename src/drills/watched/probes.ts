@@ -8,7 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { clientContext, trustedCas } from '../../core/network/tls.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { failureText, type Operation, type Reply } from '../probes/operation.ts';
 import { followLines, type LineStream } from '../probes/states.ts';
 import type { Series } from '../probes/ticker.ts';
@@ -165,7 +165,7 @@ function keptRequests(url: string, closed: AbortSignal): () => Promise<KeptState
 
 /** All Services share one command on the node: sshd allows only ten sessions at once. */
 function connector(ctx: Context, machine: Machine, pod?: string) {
-  const enter = pod === undefined ? [] : ['sh', '-c', renderScript(inPod), 'in-pod', pod];
+  const enter = pod === undefined ? [] : scriptArgv(inPod, [pod]);
   const argv = ['env', 'LC_ALL=C', ...enter, 'perl', '-e', connectScript, String(HUNG_SECONDS)];
   const waiting = new Map<string, (error?: string) => void>();
   let lines: LineStream | undefined;

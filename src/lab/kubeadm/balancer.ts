@@ -2,6 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import { hostPort } from '../../core/network/host-port.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { balancerOf } from '../scene.ts';
@@ -40,7 +41,7 @@ ${servers.map(({ name, address }) => `    server ${name} ${hostPort(address, API
 /** Starts HAProxy on the load balancer with this configuration. */
 export async function startBalancer(ctx: Context, { spec, machine }: Fleet, names?: readonly string[]): Promise<void> {
   const host = machine(balancerOf(spec).name);
-  await host.exec(ctx, ['sh', '-c', copyOnceScript, 'keep', HAPROXY_CONFIG, PACKAGE_CONFIG]);
+  await runScript(ctx, host, copyOnceScript, [HAPROXY_CONFIG, PACKAGE_CONFIG]);
   await host.writeFiles(ctx, [{ path: HAPROXY_CONFIG, content: haproxyConfig(spec, names), mode: 0o644 }]);
   await host.exec(ctx, ['systemctl', 'enable', 'haproxy.service']);
   await host.exec(ctx, ['systemctl', 'restart', 'haproxy.service']);

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: install-packages
 # Installs Debian packages. Arguments: `fetch` or `files`, the packages, and with `files` the files to install. A
 # configuration file that is there stays. Exits with 45 when they cannot be fetched; then nothing has changed.
 # With IS_LISTED in the environment, the packages are the user's: they may start their services, and remove no package.

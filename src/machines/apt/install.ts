@@ -8,7 +8,7 @@ import { aptInstall } from '../../core/package-hints.ts';
 import type { ExecResult } from '../../core/processes/command.ts';
 import { envAssignments } from '../../node/containerd/proxy.ts';
 import type { MachineFacts } from '../../node/facts/facts.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import { requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
 import { fetchPackages, packagesFromBundle } from './fetch.ts';
@@ -108,9 +108,10 @@ async function install(
   { packages, isListed }: InstallRequest,
   { files = [], stdin = '' }: { readonly files?: readonly string[]; readonly stdin?: string },
 ): Promise<ExecResult> {
-  const argv = ['sh', '-c', INSTALL_SCRIPT, 'install-packages', mode, packages.join(' '), ...files];
+  const args = [mode, packages.join(' '), ...files];
   const env = isListed ? { IS_LISTED: 'yes' } : undefined;
-  const result = await machine.exec(ctx, argv, { stdin, env, allowFailure: true, timeoutMs: INSTALL_DEADLINE_MS });
+  const options = { stdin, env, allowFailure: true, timeoutMs: INSTALL_DEADLINE_MS };
+  const result = await runScript(ctx, machine, INSTALL_SCRIPT, args, options);
   if (result.exitCode !== VIRTUAL_PACKAGE) return result;
   const name = result.stdout.trim().split('\n').at(-1);
   throw new QuorateError(

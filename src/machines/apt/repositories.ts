@@ -5,6 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { aptInstall } from '../../core/package-hints.ts';
 import { shellJoin, shellQuote } from '../../core/text.ts';
 import runInShellScript from '../../node/scripts/run-in-shell.sh';
+import { runScript } from '../../node/scripts/script.ts';
 import { MINOR_RELEASES } from '../../spec/versions/releases.ts';
 import type { Machine } from '../machine.ts';
 import readAptSourcesScript from './read-apt-sources.sh';
@@ -70,9 +71,9 @@ export async function repositoryProblem(
   const exec = `quorate machine exec ${host.name} --`;
   if (!first.isKey)
     return { text, hint: `make that repository available to ${host.name}, then run the same command again` };
-  const { stdout } = await host.exec(ctx, ['sh', '-c', readAptSourcesScript, 'apt-sources']);
-  const findGpg = ['sh', '-c', runInShellScript, 'find-gpg', 'command', '-v', 'gpg'];
-  const hasGpg = (await host.exec(ctx, findGpg, { allowFailure: true })).exitCode === 0;
+  const { stdout } = await runScript(ctx, host, readAptSourcesScript);
+  const gpg = await runScript(ctx, host, runInShellScript, ['command', '-v', 'gpg'], { allowFailure: true });
+  const hasGpg = gpg.exitCode === 0;
   return { text, isKey: true, hint: renewalHint(exec, first.url, [...planned, stdout].join('\n\n'), hasGpg) };
 }
 

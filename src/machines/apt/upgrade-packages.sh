@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: upgrade-packages
 # Upgrades the system's packages, except those of Kubernetes and etcd. Arguments: `download` or `install`, and how far
 # the container runtime may go: nowhere, `patch` or `latest`. `download` installs nothing. It prints the packages that
 # would change, `kept NAME VERSION CANDIDATE REASON` for the runtime's other updates, and `unpackaged PATH`.

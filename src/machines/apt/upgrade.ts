@@ -5,7 +5,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { lowerCaseProxies } from '../../core/network/proxy.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { envAssignments, proxyVariables } from '../../node/containerd/proxy.ts';
-import { renderScript, type ScriptConstants } from '../../node/scripts/script.ts';
+import { renderScript, runScript, type ScriptConstants } from '../../node/scripts/script.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Machine } from '../machine.ts';
 import { repositoryProblem } from './repositories.ts';
@@ -74,8 +74,8 @@ async function run(
   stdin: string,
   runtime?: RuntimeScope,
 ): Promise<string> {
-  const argv = ['sh', '-c', upgradeScript(), 'upgrade-packages', mode, runtime ?? ''];
-  const result = await remote.exec(ctx, argv, { stdin, allowFailure: true, timeoutMs: UPGRADE_DEADLINE_MS });
+  const options = { stdin, allowFailure: true, timeoutMs: UPGRADE_DEADLINE_MS };
+  const result = await runScript(ctx, remote, upgradeScript(), [mode, runtime ?? ''], options);
   if (result.exitCode === 0) return result.stdout;
   const problem = await repositoryProblem(ctx, remote, result.stderr);
   const text = `${remote.name} cannot ${mode} package upgrades, and was not rebooted:\n${problem?.text ?? ctx.redactor.redact(result.stderr.trim())}`;

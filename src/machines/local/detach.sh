@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: detach
 # Starts a program that outlives this one, and returns once it has written a file. Arguments: a file for its output, the
 # file to wait for, argv.
 set -eu

@@ -5,7 +5,7 @@ import { findProgram, readTextOrUndefined } from '../../core/files/file.ts';
 import { stateDir } from '../../core/files/paths.ts';
 import { runCommand } from '../../core/processes/command.ts';
 import { kernelModules, MINIMUM_SYSCTLS, prepareKernelScript } from '../../node/host/kernel-settings.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import restoreKernel from './restore-kernel.sh';
@@ -63,12 +63,12 @@ export async function lowSysctls(): Promise<readonly { key: string; needed: numb
 
 /** The first cluster saves the original values. */
 export async function raiseSysctls(ctx: Context): Promise<void> {
-  await runCommand(ctx, ['sh', '-c', prepareKernelScript(), 'prepare-kernel', savedFile()]);
+  await runCommand(ctx, scriptArgv(prepareKernelScript(), [savedFile()]));
 }
 
 /** Idempotent. */
 export async function restoreSysctls(ctx: Context): Promise<void> {
-  await runCommand(ctx, ['sh', '-c', renderScript(restoreKernel), 'restore-kernel', savedFile()]);
+  await runCommand(ctx, scriptArgv(restoreKernel, [savedFile()]));
 }
 
 /** The kernel modules that the machines would load themselves, plus the bridge module. */

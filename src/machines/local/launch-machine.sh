@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: launch-machine
 # Becomes systemd-nspawn for a local machine, in a mount namespace of its own: the kernel unmounts its root however it
 # ends. Arguments: control groups, --, the file for its identity, overlay options, root, argv.
 set -eu

@@ -6,6 +6,7 @@ import { exists, readTextOrUndefined } from '../../core/files/file.ts';
 import { type ExecResult, runCommand } from '../../core/processes/command.ts';
 import { scaled } from '../../core/time/time-factor.ts';
 import { formatDuration, sleep, throwIfAborted, waitFor } from '../../core/time/wait.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../systemd.ts';
 import {
@@ -164,7 +165,7 @@ async function runningLeader(layout: MachineLayout): Promise<number | undefined>
 
 async function isShuttingDown(ctx: Context, layout: MachineLayout): Promise<boolean> {
   const leader = await runningLeader(layout);
-  const answer = leader === undefined ? undefined : await ask(ctx, leader, ['sh', '-c', SHUTDOWN_CHECK_SCRIPT]);
+  const answer = leader === undefined ? undefined : await ask(ctx, leader, scriptArgv(SHUTDOWN_CHECK_SCRIPT));
   return answer !== undefined && answer.stdout !== '';
 }
 

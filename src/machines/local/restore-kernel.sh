@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: restore-kernel
 # Restores the kernel settings that prepare-kernel.sh has saved to the file in its argument.
 set -eu
 . lib/kernel.sh

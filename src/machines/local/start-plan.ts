@@ -1,6 +1,6 @@
 // The command that starts a machine. Pure, so that tests cover hosts with other cgroup versions and init systems.
 import { scaled } from '../../core/time/time-factor.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { scriptArgv } from '../../node/scripts/script.ts';
 import { shutdownSeconds } from '../../spec/settings/kubelet-values.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { managedCgroups, unitName } from './cgroups.ts';
@@ -28,20 +28,16 @@ export function stopDeadlineOf(spec: ClusterSpec, machine: MachineSpec): number 
   return shutdownSeconds(spec, machine) * 1000 + UNITS_DEADLINE_MS;
 }
 
-const LAUNCH_SCRIPT = renderScript(launchMachine);
-
-const DETACH_SCRIPT = renderScript(detach);
-
 /** Starts a machine and returns at once. */
 export function startArgv(input: StartInput): readonly string[] {
   const { facts, cluster, machine, layout } = input;
   const launch = [
-    ...['unshare', '--mount', '--propagation', 'slave', 'sh', '-c', LAUNCH_SCRIPT, 'sh'],
+    ...['unshare', '--mount', '--propagation', 'slave', ...scriptArgv(launchMachine)],
     ...[...managedCgroups(facts, cluster, machine.name), '--'],
     ...[layout.supervisor, overlayOptions(input), layout.root],
     ...nspawnArgv(input),
   ];
-  if (!facts.hasSystemd) return ['sh', '-c', DETACH_SCRIPT, 'sh', layout.console, layout.supervisor, ...launch];
+  if (!facts.hasSystemd) return scriptArgv(detach, [layout.console, layout.supervisor, ...launch]);
   return [
     ...['systemd-run', '--quiet', '--collect', `--unit=${unitName(cluster, machine.name)}`, '--slice=machine.slice'],
     `--description=quorate machine ${machine.name} of cluster ${cluster}`,

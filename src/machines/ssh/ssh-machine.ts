@@ -2,6 +2,7 @@
 import { dirname } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { DEFAULT_TIMEOUT_MS, type ExecOptions, type ExecResult, runCommand } from '../../core/processes/command.ts';
+import { withoutScripts } from '../../core/processes/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
@@ -34,7 +35,7 @@ export function sshMachine(machine: MachineSpec, connection: Connection): Machin
       const { result, isLost } = await run(ctx, login, argv, options);
       if (isLost) {
         connection.markLost();
-        throw unreachableError(login.target, `the connection was lost while ${argv[0]} was running`);
+        throw unreachableError(login.target, `the connection was lost while ${withoutScripts(argv)[0]} was running`);
       }
       connection.markAnswered();
       if (maySudoHaveFailed(result, options)) await requireRoot(ctx, login);

@@ -1,7 +1,7 @@
 #!/bin/sh
+# name: approve-kubelet-serving-certificates
 # Written by quorate. Approves the serving certificates that kubelets request: Kubernetes signs them but approves none.
 # With `judge` it only reads a list of requests from standard input, and prints the names of those to approve.
-set -u
 export KUBECONFIG="${KUBECONFIG:-/etc/kubernetes/admin.conf}"
 only_other_addresses=2
 

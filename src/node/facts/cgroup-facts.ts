@@ -1,5 +1,7 @@
 // Which cgroup controllers a host lacks, and what may be the cause. scripts/lib/cgroups.sh prints it.
 
+import { type Rows, recordsOf } from '../../core/processes/script.ts';
+
 export interface MissingCgroups {
   readonly controllers: readonly string[];
   /** Controllers that are in a v1 hierarchy, even if it is not mounted here. */
@@ -18,17 +20,17 @@ export interface CgroupFacts {
 }
 
 /** `records`: the fields of each `cgroup` record after that word. */
-export function parseCgroupFacts(records: readonly (readonly string[])[]): CgroupFacts {
-  const of = (kind: string) => records.flatMap(([first, value = '']) => (first === kind ? [value] : []));
-  const cgroup = of('version')[0] === 'v2' ? 'v2' : 'v1';
-  if (of('missing').length === 0) return { cgroup };
+export function parseCgroupFacts(records: Rows): CgroupFacts {
+  const words = (kind: string) => recordsOf(records)(kind).flat();
+  const cgroup = words('version')[0] === 'v2' ? 'v2' : 'v1';
+  if (words('missing').length === 0) return { cgroup };
   const missingCgroups = {
-    controllers: of('missing'),
-    inV1: of('hierarchy'),
+    controllers: words('missing'),
+    inV1: words('hierarchy'),
     // They become part of a command.
-    kernelArguments: of('argument').filter((argument) => /^[\w.=,]+$/.test(argument)),
-    isContainer: of('container').length > 0,
-    bootFile: of('boot')[0],
+    kernelArguments: words('argument').filter((argument) => /^[\w.=,]+$/.test(argument)),
+    isContainer: words('container').length > 0,
+    bootFile: words('boot')[0],
   };
   return { cgroup, missingCgroups };
 }

@@ -1,5 +1,7 @@
 // What a machine has to do with the endpoint. cluster/machines/facts.sh and scripts/lib/endpoint.sh print it.
 
+import { type Rows, recordsOf } from '../../core/processes/script.ts';
+
 /** A program of an adopted cluster's owner that may serve the endpoint. */
 export interface OwnersBalancer {
   readonly program: 'kube-vip' | 'keepalived' | 'haproxy' | 'nginx';
@@ -33,10 +35,9 @@ export interface EndpointFacts {
 }
 
 /** `records`: the fields of each `endpoint` record after that word. */
-export function parseEndpointFacts(records: readonly (readonly string[])[]): { readonly endpoint?: EndpointFacts } {
+export function parseEndpointFacts(records: Rows): { readonly endpoint?: EndpointFacts } {
   if (records.length === 0) return {};
-  const of = (kind: string) =>
-    records.flatMap(([first, key = '', value = '']) => (first === kind ? [[key, value]] : []));
+  const of = recordsOf(records);
   const served = Object.keys(Object.fromEntries(of('served')));
   const backends = of('backend');
   const balancers = records.filter(([first]) => first === 'balancer').map(parseBalancer);

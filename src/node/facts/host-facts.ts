@@ -1,4 +1,5 @@
 // What a machine has of spec.hostFiles, spec.hostSysctls and spec.hostModules (scripts/lib/host-facts.sh).
+import { type Rows, recordsOf } from '../../core/processes/script.ts';
 import {
   type HostSettings,
   hostFilesOn,
@@ -55,9 +56,9 @@ export function hostFactsRequest(spec: HostSettings, machine: MachineSpec): Read
   return Object.fromEntries(lists.filter(([, list]) => list.length > 0).map(([name, list]) => [name, list.join(' ')]));
 }
 
-export function parseHostFacts(records: readonly (readonly string[])[]): { readonly host?: HostFacts } {
+export function parseHostFacts(records: Rows): { readonly host?: HostFacts } {
   if (records.length === 0) return {};
-  const of = (wanted: string) => records.filter(([kind]) => kind === wanted).map((fields) => fields.slice(1));
+  const of = recordsOf(records);
   const values = (kind: string): Record<string, string> =>
     Object.fromEntries(of(kind).map(([path = '', ...words]) => [swapSeparators(path), sysctlValue(words.join(' '))]));
   const paths = of('path').map(([path = '', directory = '', type = '', ...owner]): [string, HostPath] => [

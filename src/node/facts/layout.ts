@@ -1,5 +1,6 @@
 // Where a machine's Kubernetes and etcd are, in any cluster. scripts/lib/layout.sh discovers it.
 import { posix } from 'node:path';
+import { type Records, type Rows, recordsOf } from '../../core/processes/script.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import { MANIFESTS_DIR } from '../paths.ts';
@@ -130,12 +131,11 @@ export function apiPortOf(layout: Layout | undefined): number {
   return layout?.apiServer?.port ?? API_SERVER_PORT;
 }
 
-type Records = readonly (readonly string[])[];
 type Values = Readonly<Record<string, string | undefined>>;
 
 /** `records`: the fields of each `layout` record after that word. */
-export function parseLayout(records: Records): Layout {
-  const of = (kind: string) => records.filter(([first]) => first === kind).map((fields) => fields.slice(1));
+export function parseLayout(records: Rows): Layout {
+  const of = recordsOf(records);
   const values: Values = Object.fromEntries(of('value'));
   const components = parseComponents(of);
   const caFile = values.ca ?? certificatePath('ca');
@@ -159,15 +159,13 @@ export function parseLayout(records: Records): Layout {
 
 /** Parses the output of print_layout. Other lines are ignored. */
 export function parseLayoutText(text: string): Layout {
-  return parseLayout(
-    text.split('\n').flatMap((line) => (line.startsWith('layout\t') ? [line.split('\t').slice(1)] : [])),
-  );
+  return parseLayout(recordsOf(text)('layout'));
 }
 
 /** The layout of a machine without Kubernetes and etcd. */
 export const EMPTY_LAYOUT: Layout = parseLayout([]);
 
-function parseComponents(of: (kind: string) => Records): Layout['components'] {
+function parseComponents(of: Records): Layout['components'] {
   const entries = of('component').map(([component, pid, manifest, unit, image]) => {
     const flags = new Map<string, readonly string[]>();
     for (const [owner, name = '', value = ''] of of('flag')) {

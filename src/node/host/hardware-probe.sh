@@ -8,6 +8,7 @@ umask 022
 paths=($PROBED_DIRECTORIES)
 # By the index of the path. `since`: when the disk stopped taking writes. `times`: of the last three writes, in ms.
 declare -a mounts sources states since times
+for disk in "${!paths[@]}"; do mounts[disk]='' sources[disk]=''; done
 declare -a carrier_counts
 carrier_losses=0
 interface=
@@ -48,7 +49,7 @@ count_writes() {
 
 # of_process PID FILE: sets $text to that file of the process and of its children.
 of_process() {
-  local children='' pid part
+  local children='' pid part=''
   text=
   read -r children < "$PROC_DIR/$1/task/$1/children"
   for pid in $1 $children; do
@@ -77,7 +78,7 @@ judge_wait() {
 
 # attempt COMMAND...: sets $output. It waits for as long as the command hangs, so that no second one piles up.
 attempt() {
-  local part status before start
+  local part='' status before start
   read_clock
   start=${since[disk]:-$now}
   count_writes
@@ -158,7 +159,7 @@ probe_disks() {
 }
 
 count_carrier_losses() {
-  local count
+  local count=''
   [ -n "$interface" ] || read -r _ interface _ < <(ip -o address show to "$ADDRESS")
   { read -r count < "$SYS_NET/$interface/carrier_down_count"; } 2>/dev/null || interface=
   # Losses before the first round belong to the boot.

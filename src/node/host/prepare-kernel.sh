@@ -1,4 +1,5 @@
 #!/bin/sh
+# name: prepare-kernel
 # Written by quorate. Saves kernel settings to the file in its argument, for `quorate down`, and raises low limits.
 set -eu
 . lib/kernel.sh

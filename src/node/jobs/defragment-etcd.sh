@@ -1,9 +1,9 @@
 #!/bin/sh
+# name: defragment-etcd
 # Written by quorate. Frees the unused space in etcd's files. Each machine with a member starts it at the same time,
 # and the leader's machine does the work for all: one member after the other, its own last. A retry does the work
 # wherever the leader is by then. Exits with 75 if it is postponed.
 # `quorate etcd defrag` passes the name of this machine's member, to defragment only that one.
-set -u
 . lib/lock.sh
 . lib/defragment-member.sh
 # voters: id, name and URL of each member that votes.

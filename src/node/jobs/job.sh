@@ -1,7 +1,6 @@
 #!/bin/sh
 # Written by quorate. Retries the scheduled jobs that failed, and runs each job on one machine at a time. A job's unit
 # calls `job begin NAME`, `job run NAME COMMAND...` and `job end NAME`. A timer calls `job retry`.
-set -u
 . lib/job-record.sh
 . lib/job-lock.sh
 . lib/lock-holder.sh

@@ -1,7 +1,6 @@
 #!/bin/sh
 # Written by quorate. Renews this machine's certificates that expire soon, without quorate and without the API:
 # systemctl start quorate-renew-certificates
-set -u
 . lib/kubelet-connections.sh
 . lib/lock.sh
 . lib/renew.sh

@@ -1,7 +1,6 @@
-#!/bin/sh
+# name: renew-now
 # `quorate certs renew` on a kubeadm cluster. Arguments: names of certificates, or `--undo` for the last renewal. The
 # environment has PKI_DIRECTORY. Renews all of them or none.
-set -u
 . lib/renew.sh
 . lib/renewal-site-kubeadm.sh
 

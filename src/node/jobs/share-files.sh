@@ -2,7 +2,6 @@
 # Written by quorate. Keeps this machine's files in etcd, encrypted as backups are, so that every backup has the files of
 # all control planes, also of those that are off. `put` stores them. `collect DIRECTORY` writes the files of all machines
 # there, and prints their names.
-set -u
 . lib/delete.sh
 . lib/find-etcd.sh
 . lib/machine-files.sh

@@ -1,7 +1,6 @@
 #!/bin/sh
 # Written by quorate. At a shutdown, ends the containers that the kubelet has left running, and their shims. systemd
 # would wait 90 s for each process that ignores SIGTERM.
-set -u
 
 # Sets $pods to the processes of pods. Without `all`, it leaves out sandboxes: their end can kill a whole pod.
 find_pods() {

@@ -1,4 +1,5 @@
 #!/bin/sh
+# name: pod-retry
 # Written by quorate. Lists the running pods that lack the retry rules. With `load`, it loads the rules into them.
 set -eu
 . lib/attached-pods.sh

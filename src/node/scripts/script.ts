@@ -1,6 +1,9 @@
-// Renders scripts for machines, with quorate's constants as variables. Each lies beside its caller; lib/ is shared.
+// Renders and runs shell scripts, with quorate's constants as variables. Each lies beside its caller; lib/ is shared.
 
+import type { Context } from '../../core/context.ts';
 import { memoizeByText } from '../../core/per-object.ts';
+import type { ExecOptions, ExecResult } from '../../core/processes/command.ts';
+import { type Records, recordsOf, shellArgv } from '../../core/processes/script.ts';
 import { shellQuote } from '../../core/text.ts';
 import { TIME_FACTOR_VARIABLE } from '../../core/time/time-factor.ts';
 import { NEEDS_RESTART_TO_RELOAD } from '../../pki/serving.ts';
@@ -146,9 +149,32 @@ const GIVEN_FACTOR = `\${${TIME_FACTOR_VARIABLE}:-1}`;
 
 export type ScriptConstants = Readonly<Record<string, string | number>>;
 
+interface RunsCommands {
+  exec(ctx: Context, argv: readonly string[], options?: ExecOptions): Promise<ExecResult>;
+}
+
+/** Runs a script, and throws like Machine.exec. A script with constants of its own comes from renderScript. */
+export async function runScript(
+  ctx: Context,
+  machine: RunsCommands,
+  script: string,
+  args: readonly string[] = [],
+  options?: ExecOptions,
+): Promise<ExecResult & { readonly records: Records }> {
+  const result = await machine.exec(ctx, scriptArgv(script, args), options);
+  // Most callers ask for no records, and some outputs are large.
+  return { ...result, records: (kind) => recordsOf(result.stdout)(kind) };
+}
+
+/** The command that runScript runs: for Machine.open, for this host, and behind wrappers such as `timeout`. */
+export function scriptArgv(script: string, args: readonly string[] = []): readonly string[] {
+  return shellArgv(renderScript(script), args);
+}
+
 /**
- * A script as it runs on a machine, in one file: a line such as `. lib/lock.sh` becomes that file's text, and the
- * constants that the script uses become assignments below its first comment. `library`: more files for such lines.
+ * A script as it runs on a machine, in one file: a line such as `. lib/lock.sh` becomes that file's text. Below the
+ * first comment come the constants that the script uses, and `set -u`. `library`: more files for such lines.
+ * A second rendering changes nothing.
  */
 export function renderScript(
   text: string,
@@ -164,17 +190,29 @@ export function renderScript(
 
 /** A script that passes its arguments to a function of scripts/lib. Without `name`, the first argument names it. */
 export function libraryCall(file: string, name = ''): string {
-  return renderScript(`. lib/${file}.sh\n${name} "$@"\n`);
+  return renderScript(`# name: ${name || file}\n. lib/${file}.sh\n${name} "$@"\n`);
 }
+
+/** The variables in capitals that shell code reads: `$NAME`, `${NAME}`, and `NAME` in arithmetic. */
+export function capitalsIn(code: string): ReadonlySet<string> {
+  const expanded = code.match(/(?<=\$(?:\{#?)?)[A-Z][A-Z0-9_]+/g) ?? [];
+  const arithmetic = code.match(/\(\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)\)/g) ?? [];
+  return new Set([...expanded, ...arithmetic.flatMap((sum) => sum.match(/(?<![\w%-])[A-Z][A-Z0-9_]+\b/g) ?? [])]);
+}
+
+/** The assignments that a rendering has put before `set -u`, as shellQuote writes them. */
+const RENDERED_CONSTANTS = /^([A-Z][A-Z0-9_]+=('[^']*'|\\'|[^\s'\\])+\n)+set -[a-z]*u/;
 
 /** A plan renders the same scripts for every machine. */
 const parseScript = memoizeByText((text) => {
   const source = text.replace(/^ *# shellcheck .*\n/gm, '');
-  const used = new Set([...source.matchAll(/\$\{?([A-Z][A-Z0-9_]+)/g)].map(([, name]) => name));
-  const common = Object.fromEntries(Object.entries(CONSTANTS).filter(([name]) => used.has(name)));
   const whole = source.replaceAll(' * TIME_FACTOR))', () => ` * ${GIVEN_FACTOR}))`);
   const head = /^(#.*\n)*/.exec(whole)?.[0] ?? '';
-  return { head, body: whole.slice(head.length), used, common };
+  const body = whole.slice(head.length);
+  if (RENDERED_CONSTANTS.test(body)) return { head, body, used: new Set<string>(), common: {} };
+  const used = capitalsIn(body);
+  const common = Object.fromEntries(Object.entries(CONSTANTS).filter(([name]) => used.has(name)));
+  return { head, body: /^set -[a-z]*u/.test(body) ? body : `set -u\n${body}`, used, common };
 });
 
 /** Files of the library may need each other. Each is included once. */
@@ -188,9 +226,11 @@ function withLibrary(text: string, library: Readonly<Record<string, string>>, in
   });
 }
 
-/** A rendered script with numbers for its timeouts, for scripts that stay on a machine. */
-export function withFixedTimeouts(script: string, scale: (timeout: number) => number): string {
-  return script.replace(/\$\(\((\d+) \* (\$\{[^}]+\})\)\)/g, (whole, timeout, factor) =>
-    factor === GIVEN_FACTOR ? String(scale(Number(timeout))) : whole,
-  );
+/** A rendered script as a file on a machine: with numbers for its timeouts, and without the name that commands need. */
+export function installedScript(script: string, scale: (timeout: number) => number): string {
+  return script
+    .replace(/^# name: .*\n/m, '')
+    .replace(/\$\(\((\d+) \* (\$\{[^}]+\})\)\)/g, (whole, timeout, factor) =>
+      factor === GIVEN_FACTOR ? String(scale(Number(timeout))) : whole,
+    );
 }

@@ -4,6 +4,7 @@ import { type Duplex, duplexPair } from 'node:stream';
 import type { Context } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { commandError, type ExecOptions, type ExecResult } from '../../../src/core/processes/command.ts';
+import { withoutScripts } from '../../../src/core/processes/script.ts';
 import { formatDuration, sleep, throwIfAborted } from '../../../src/core/time/wait.ts';
 import { answerTo } from './commands.ts';
 import { type FakeMachine, type FakeOperation, type FakeRule, takeFailure } from './fake-machine.ts';
@@ -98,7 +99,7 @@ async function deliver(options: ExecOptions, output: string | Uint8Array): Promi
 function report(ctx: Context, result: ExecResult): void {
   ctx.emit('command.finished', {
     ...(result.machine === null ? {} : { machine: result.machine }),
-    argv: result.argv.map((argument) => ctx.redactor.redact(argument)),
+    argv: withoutScripts(result.argv).map((argument) => ctx.redactor.redact(argument)),
     exitCode: result.exitCode,
     durationMs: result.durationMs,
     ...(result.exitCode === 0 ? {} : { stderr: ctx.redactor.redact(result.stderr.slice(-2000)) }),

@@ -44,7 +44,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
     '[{"dst":"default","gateway":"192.0.2.1","dev":"eth0"},{"dst":"192.0.2.0/24","dev":"eth0","prefsrc":"192.0.2.7"}]',
   'ip -4 -json addr show': '[{"ifname":"eth0","addr_info":[{"local":"192.0.2.7"}]}]',
   unshare: '',
-  [`sh -c ${CGROUP_SCRIPT}`]: 'cgroup\tversion\tv2\n',
+  [`sh -c ${CGROUP_SCRIPT} cgroup_facts`]: 'cgroup\tversion\tv2\n',
   'timedatectl show': 'yes\n',
   'nft list ruleset': '',
 };

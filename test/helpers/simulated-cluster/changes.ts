@@ -3,20 +3,20 @@ import type { Call } from './programs.ts';
 
 /** Of a command that has succeeded. Undefined if it is not logged. */
 export function describeCommand(program: string, { cluster, host, args }: Call): string | undefined {
-  if (program !== 'rotation') {
+  if (program !== 'tell-haproxy') {
     const change = changeOf(program, args);
     return change && `${host.spec.name}: ${change}`;
   }
   // Every HAProxy gets the same command.
   if (host !== cluster.hosts.findLast(({ spec }) => spec.role === 'control-plane')) return undefined;
-  return `${args[0]}: ${args[1]?.includes('drain') ? 'leave' : 'join'} HAProxy`;
+  return `${args[1]}: ${args[2]?.includes('drain') ? 'leave' : 'join'} HAProxy`;
 }
 
 function changeOf(program: string, [first = '', second]: readonly string[]): string | undefined {
   switch (program) {
-    case 'reboot':
+    case 'reboot-once':
       return 'reboot';
-    case 'kill':
+    case 'terminate':
       return 'stop the API server';
     case 'upgrade-packages':
       return first === 'download' ? undefined : 'install';

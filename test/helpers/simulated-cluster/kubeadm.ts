@@ -70,7 +70,8 @@ export const KUBEADM_PROGRAMS: Readonly<Record<string, Program>> = {
   'with-files': (call) => {
     const [first, , , name, operand] = call.args;
     if (first === 'sh' && name === 'render') return render(call.host, operand);
-    if (first === 'sh') return name === 'reset' ? reset(call.host) : restoreState(call.host, paths.KUBEADM_STATE_DIR);
+    if (first === 'sh')
+      return name === 'reset-node' ? reset(call.host) : restoreState(call.host, paths.KUBEADM_STATE_DIR);
     const args = call.args.slice(2);
     if (args[1] === 'upgrade') return upgrade({ ...call, args });
     return args[1] === 'join' ? join({ ...call, args }) : undefined;
@@ -80,13 +81,13 @@ export const KUBEADM_PROGRAMS: Readonly<Record<string, Program>> = {
       .find(...args)
       .map((path) => printed(path, host.read(path)))
       .join(''),
-  version: ({ host, args: [path = ''] }) => host.read(path) ?? { exitCode: 127 },
-  install: ({ host, args: [from = '', to = ''] }) =>
+  'run-in-shell': ({ host, args: [path = ''] }) => host.read(path) ?? { exitCode: 127 },
+  'replace-binary': ({ host, args: [from = '', to = ''] }) =>
     host.files.has(from) ? host.write(to, host.read(from) ?? '') : '',
-  save: ({ host }) => saveState(host, paths.KUBEADM_STATE_DIR),
-  mark: ({ host }) => host.write(paths.JOINING_PATH, ''),
+  'archive-files': ({ host }) => saveState(host, paths.KUBEADM_STATE_DIR),
+  'mark-joining': ({ host }) => host.write(paths.JOINING_PATH, ''),
   getent: ({ args }) => `${args.at(-1)} STREAM\n`,
-  renew: ({ host }) => {
+  'renew-now': ({ host }) => {
     for (const program of ['kube-controller-manager', 'kube-scheduler']) host.kill(program);
   },
   'restore-files': ({ cluster, host, stdin }) => {

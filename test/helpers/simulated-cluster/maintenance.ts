@@ -41,8 +41,8 @@ function upgradePackages({ host: { state }, args: [stage] }: Call): string {
 
 export const MAINTENANCE_PROGRAMS: Readonly<Record<string, Program>> = {
   'read-boot': ({ host }) => `${host.bootId}\n${host.state.rebootRequired ?? ''}\n`,
-  reboot: ({ host, args: [bootId] }) => (bootId === host.bootId ? host.boot() : undefined),
-  poweroff: ({ host }) => {
+  'reboot-once': ({ host, args: [bootId] }) => (bootId === host.bootId ? host.boot() : undefined),
+  'power-off': ({ host }) => {
     host.powerOff();
     return 'asked\n';
   },

@@ -20,8 +20,6 @@ export interface Call {
   readonly cluster: SimulatedCluster;
   readonly host: Host;
   readonly args: readonly string[];
-  /** Empty for a program. */
-  readonly script: string;
   readonly stdin: Uint8Array;
 }
 
@@ -82,7 +80,9 @@ function serving({ cluster, host, args }: Call): string {
   ]);
 }
 
-/** By the program's name, or the name that a script is given. */
+const etcdctl: Program = ({ cluster, host, args }) => cluster.etcd.etcdctl(host, args);
+
+/** By the name of the program or the script. */
 const PROGRAMS: Readonly<Record<string, Program>> = {
   ...KUBEADM_PROGRAMS,
   ...MAINTENANCE_PROGRAMS,
@@ -90,29 +90,29 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
   serving,
   timeout: knock,
   facts: ({ cluster, host }) => factsText(factsOf(cluster, host)),
-  show: ({ host, args: [, , unit = ''] }) => {
+  systemd_show: ({ host, args: [, , unit = ''] }) => {
     const since = timestamp(host.unit(unit).sinceMs ?? 0);
     return `ActiveState=${host.isActive(unit) ? 'active' : 'inactive'}\nActiveEnterTimestamp=${since}\n`;
   },
   date: () => `${Date.now()}000000\n`,
   'set-server': ({ host, args: [path = '', from = '', to = ''] }) =>
     host.write(path, host.read(path)?.replace(from, to) ?? ''),
-  restore: ({ cluster, host, args: [stamp = ''] }) => {
-    // The script of a rollback has the same name as that of a restore.
-    if (!stamp.startsWith('{')) return restoreState(host, paths.LAST_GOOD_DIR);
+  'restore-last-good': ({ host }) => restoreState(host, paths.LAST_GOOD_DIR),
+  'restore-member': ({ cluster, host, args: [stamp = ''] }) => {
     cluster.etcd.state.revision = JSON.parse(stamp).revision;
     host.write(ETCD_WAL, '');
   },
   'read-database': ({ cluster }) => JSON.stringify({ revision: cluster.etcd.state.revision }),
   'move-manifests': moveManifests,
-  etcdctl: ({ cluster, host, args }) => cluster.etcd.etcdctl(host, args),
-  status: ({ cluster, args }) => cluster.etcd.status(args),
-  units: ({ host, args: [, restarts, reloads, idle] }) => {
+  etcdctl,
+  run_etcdctl: etcdctl,
+  'etcd-status': ({ cluster, args }) => cluster.etcd.status(args),
+  'change-units': ({ host, args: [, restarts, reloads, idle] }) => {
     host.systemctl('restart', ...words(restarts));
     host.systemctl('reload', ...words(reloads));
     for (const verb of ['enable', 'start']) host.systemctl(verb, ...words(idle));
   },
-  retire: ({ host, args: [units, ...files] }) => {
+  'retire-units': ({ host, args: [units, ...files] }) => {
     for (const verb of ['disable', 'stop']) host.systemctl(verb, ...words(units));
     host.remove(...files);
   },
@@ -142,22 +142,22 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
         ];
       }),
     ),
-  'hardware-report': ({ host }) => host.read(paths.HARDWARE_REPORT_PATH),
+  'read-hardware-report': ({ host }) => host.read(paths.HARDWARE_REPORT_PATH),
   'backup-status': ({ host }) => `inactive\n${host.read(BACKUP_STATE) ?? ''}`,
   'restart-kubelet': ({ host }) => host.systemctl('restart', 'kubelet.service'),
   'start-etcd': ({ host }) => {
     for (const verb of ['enable', 'start']) host.systemctl(verb, 'etcd');
   },
   uname: () => 'x86_64\n',
-  'own-pids': ({ host, args: [program = ''] }) =>
+  own_pids: ({ host, args: [program = ''] }) =>
     `${host.state.processes[host.programNamed(program.slice(0, 15)) ?? '']?.pid ?? ''}\n`,
   pgrep: ({ host, args }) => {
     const { pid } = host.state.processes[host.programNamed(args.at(-1) ?? '') ?? ''] ?? {};
     return pid === undefined ? { exitCode: 1 } : `${pid}\n`;
   },
-  'signal-program': ({ host, args: [, program = ''] }) => void host.kill(program.slice(0, 15)),
-  kill: ({ host }) => host.kill('kube-apiserver'),
-  'stop-program': ({ host, args: [program = ''] }) => {
+  signal_program: ({ host, args: [, program = ''] }) => void host.kill(program.slice(0, 15)),
+  terminate: ({ host }) => host.kill('kube-apiserver'),
+  stop_program: ({ host, args: [program = ''] }) => {
     const wasRunning = host.programNamed(program) !== undefined;
     host.kill(program);
     return wasRunning ? 'stopped\n' : '';
@@ -167,73 +167,60 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     return pid === undefined ? '' : `${pid} 0s\n`;
   },
   ip: ({ cluster, host }) => cluster.virtualIpsOn(host).join('\n'),
-  keep: ({ host, args: [state = ''] }) => {
+  'keep-last-good': ({ host, args: [state = ''] }) => {
     if (!host.files.has(paths.LAST_GOOD_MARK)) {
       saveState(host, paths.LAST_GOOD_DIR);
       for (const path of [`${paths.LAST_GOOD_DIR}/state`, paths.LAST_GOOD_MARK]) host.write(path, state);
     }
     return host.read(paths.LAST_GOOD_MARK);
   },
-  label: ({ host, args, script }) => {
+  'label-images': ({ host, args: [value, ...args] }) => {
     const pins = args.map((image) => `/var/lib/containerd/pinned/${image}`);
-    if (!script.includes('=pinned')) return host.remove(...pins);
+    if (value !== 'pinned') return host.remove(...pins);
     host.state.images = [...new Set([...host.state.images, ...args])];
     for (const path of pins) host.write(path, '');
   },
-  wipe: ({ host }) => {
+  'wipe-machine': ({ host }) => {
     for (const verb of ['disable', 'stop']) host.systemctl(verb, ...CATALOGUE.flatMap(allUnitsOf));
     Object.assign(host.state, { processes: {}, images: [] });
     host.files.clear();
   },
-  'end-member': ({ host, args }) => {
+  'stop-etcd': ({ host, args }) => {
     for (const verb of ['disable', 'stop']) host.systemctl(verb, 'etcd');
     host.remove(...args);
     host.kill('etcd');
   },
-  fence: ({ host }) => stopControlPlane(host),
+  'set-aside-member': ({ host, args }) => host.remove(...args),
+  'fence-control-plane': ({ host }) => stopControlPlane(host),
+  'fence-kubeadm': ({ host }) => stopControlPlane(host),
   'systemd-run': ({ cluster, args }) => {
     cluster.etcd.state.standIns.push(...args.flatMap((flag) => /^--name=(.*)/.exec(flag)?.[1] ?? []));
   },
-  use: ({ cluster: { spec } }) =>
+  'use-services': ({ cluster: { spec } }) =>
     lines([['used', 'pod', spec.networking.dnsServiceIP, 'ok', spec.networking.apiServiceIP]]),
+  'end-stand-ins': ({ cluster, host }) => {
+    cluster.etcd.state.standIns = [];
+    host.remove(paths.STAND_IN_DIR, paths.STAND_IN_DATA_DIR);
+  },
+  'pod-sandboxes': ({ cluster, host }) =>
+    lines(
+      cluster.objects
+        .ofKind('Pod')
+        .flatMap(({ metadata, spec }) => (spec.nodeName === host.spec.name ? [[metadata.uid]] : [])),
+    ),
+  'loaded-encryption': ({ cluster, host }) => {
+    const hash = createHash('sha256').update(host.read(ENCRYPTION_CONFIG_PATH) ?? '');
+    return cluster.servesApi(host) ? `hash="sha256:${hash.digest('hex')}"` : succeedsIf(false);
+  },
 };
-
-/** Scripts without a name, by their text. */
-const UNNAMED: readonly (readonly [RegExp, Program])[] = [
-  [
-    /^end_stand_ins/m,
-    ({ cluster, host }) => {
-      cluster.etcd.state.standIns = [];
-      host.remove(paths.STAND_IN_DIR, paths.STAND_IN_DATA_DIR);
-    },
-  ],
-  [
-    /^# Prints the uids of pods/m,
-    ({ cluster, host }) =>
-      lines(
-        cluster.objects
-          .ofKind('Pod')
-          .flatMap(({ metadata, spec }) => (spec.nodeName === host.spec.name ? [[metadata.uid]] : [])),
-      ),
-  ],
-  [
-    /encryption_config_controller/,
-    ({ cluster, host }) => {
-      const hash = createHash('sha256').update(host.read(ENCRYPTION_CONFIG_PATH) ?? '');
-      return cluster.servesApi(host) ? `hash="sha256:${hash.digest('hex')}"` : succeedsIf(false);
-    },
-  ],
-];
 
 export function run(cluster: SimulatedCluster, host: Host, { argv, stdin }: FakeCommand): FakeAnswer {
   const start = argv[0] === 'env' ? argv.findIndex((word) => ['sh', 'etcdctl', 'awk'].includes(word)) : 0;
   const command = argv.slice(start);
   const isScript = command[1] === '-c';
-  const script = isScript ? (command[2] ?? '') : '';
   const [name = '', ...args] = command.slice(isScript ? 3 : 0);
-  const program = PROGRAMS[name] ?? UNNAMED.find(([text]) => text.test(script))?.[1];
-  const call = { cluster, host, args, script, stdin };
-  const result = program?.(call) ?? {};
+  const call = { cluster, host, args, stdin };
+  const result = PROGRAMS[name]?.(call) ?? {};
   const answer: FakeAnswer = typeof result === 'string' ? { stdout: result } : result;
   const change = answer.exitCode ? undefined : describeCommand(name, call);
   if (change !== undefined) cluster.api.did(change);

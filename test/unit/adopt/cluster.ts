@@ -79,9 +79,9 @@ function machineAt(world: World, address: string, isLost: (read: string) => bool
     Status: { header: { member_id: ID }, leader: '1', version: '3.7.4' },
   }));
   const exec = async (_ctx: unknown, argv: readonly string[], options?: { allowFailure?: boolean }) => {
-    const word = ['member', 'status', 'alarm'].find((one) => argv.includes(one)) ?? argv[0];
+    const word = ['member', 'status', 'alarm'].find((one) => argv.some((part) => part.endsWith(one))) ?? argv[0];
     if (isLost(`${address} ${word}`)) throw new QuorateError('MACHINE_UNREACHABLE', 'the read was lost');
-    const ofEtcd = argv.includes('member') ? { members } : argv.includes('status') ? statuses : {};
+    const ofEtcd = word === 'member' ? { members } : word === 'status' ? statuses : {};
     const [exitCode, stdout] = world.commands?.[`${address} ${argv[0]}`] ??
       world.commands?.[argv[0] ?? ''] ?? [0, JSON.stringify(ofEtcd)];
     if (exitCode !== 0 && !options?.allowFailure) throw new QuorateError('COMMAND_FAILED', stdout);

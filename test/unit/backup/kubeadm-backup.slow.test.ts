@@ -5,11 +5,13 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type FileStage, packStage, RESTORE_FILES_SCRIPT } from '../../../src/backup/restore-kubeadm/files.ts';
+import { type FileStage, packStage } from '../../../src/backup/restore-kubeadm/files.ts';
+import restoreFilesScript from '../../../src/backup/restore-kubeadm/restore-files.sh';
 import { checkSavedMachines, makerOf } from '../../../src/backup/saved-machines.ts';
 import { type SavedMachine, savedFile } from '../../../src/backup-archive/machine-files.ts';
 import { type OpenArchive, openArchive } from '../../../src/backup-archive/open.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { renderScript } from '../../../src/node/scripts/script.ts';
 import { FIELDS, missing } from '../node/jobs/backup-machine.ts';
 import { adoptedSpec, KubeadmHost } from './kubeadm-host.ts';
 
@@ -46,7 +48,7 @@ async function backUp(): Promise<OpenArchive> {
 }
 
 async function restore(saved: SavedMachine, stage: FileStage): Promise<string> {
-  const argv = ['-c', cp1.moved(RESTORE_FILES_SCRIPT), 'restore', join(dir, 'replaced')];
+  const argv = ['-c', cp1.moved(renderScript(restoreFilesScript)), 'restore', join(dir, 'replaced')];
   const { status, stdout, stderr } = spawnSync('sh', argv, { input: await packStage(saved, stage), encoding: 'utf8' });
   expect(status, stderr).toBe(0);
   return stdout;

@@ -38,7 +38,7 @@ async function check(files: Files) {
     });
   const records = run(CGROUP_SCRIPT).replaceAll('\t./', '\t/');
   expect(records).not.toContain('secret');
-  const result = await ask('cgroups', { commands: { [`sh -c ${CGROUP_SCRIPT}`]: records } });
+  const result = await ask('cgroups', { commands: { [`sh -c ${CGROUP_SCRIPT} cgroup_facts`]: records } });
   const afterFix = (path: string) => {
     run(/run as root: (.*?)( && update-grub)?; then reboot$/.exec(result.fix ?? '')?.[1] ?? 'false');
     return readFileSync(root + path, 'utf8');

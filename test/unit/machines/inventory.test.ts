@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
-import { type CachedDigests, evaluateInventory, INVENTORY_SCRIPT } from '../../../src/machines/inventory.ts';
+import inventoryScript from '../../../src/machines/inventory.sh';
+import { type CachedDigests, evaluateInventory } from '../../../src/machines/inventory.ts';
 import { BINARIES_STAMP } from '../../../src/node/facts/facts.ts';
+import { renderScript } from '../../../src/node/scripts/script.ts';
 
 const [A, B, C] = ['a', 'b', 'c'].map((letter) => letter.repeat(64)) as [string, string, string];
 const installed = (sha256: string) => ({ version: 'v1', sha256 });
@@ -68,7 +70,7 @@ describe('what is on a machine', () => {
       writeFileSync(join(dir, 'bin/dpkg-query'), '#!/bin/sh\nprintf "ii  jq 1.6\\n"\n');
       writeFileSync(join(dir, 'bin/dpkg'), '#!/bin/sh\nprintf "??5??????   /usr/bin/jq\\n"\n');
       for (const name of ['dpkg-query', 'dpkg']) chmodSync(join(dir, 'bin', name), 0o755);
-      const script = INVENTORY_SCRIPT.replaceAll(BINARIES_STAMP, join(dir, 'stamp'));
+      const script = renderScript(inventoryScript).replaceAll(BINARIES_STAMP, join(dir, 'stamp'));
       const env = { PATH: `${join(dir, 'bin')}:${process.env.PATH}` };
       const { stdout } = await execa('sh', ['-c', script, 'inventory', 'jq'], { env });
       const found = evaluateInventory(stdout, new Map()).filter(({ kind }) => kind !== 'image');

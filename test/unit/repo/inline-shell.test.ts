@@ -47,7 +47,7 @@ const EXCEPTIONS = [
   'node/network/pod-network.ts',
   'node/network/service-retry.ts',
   // Wrappers that start other commands and scripts.
-  'machines/etcdctl.ts',
+  'core/processes/script.ts',
   'machines/local/local-machine.ts',
   'machines/ssh/remote-command.ts',
   'node/scripts/script.ts',
@@ -65,4 +65,35 @@ it.each([
 it('finds no shell in strings: use an argument list, or a script beside the caller', () => {
   const found = sourcesBelow('src').filter(({ text }) => hasShell(text));
   expect(found.map(({ path }) => path.slice('src/'.length))).toEqual([...EXCEPTIONS].sort());
+});
+
+/** A shell with `-c`, and a variable or a call in place of the text. */
+const HAND_BUILT = /sh',\s*(?:'-[\w-]+',\s*)*'-[a-z]*c',\s*[\w.]/;
+const HAND_BUILT_EXCEPTIONS = [
+  // Printed for a person to run.
+  'cluster/health/machines/drop-ins.ts',
+  'diagnosis/peers/trait.ts',
+  'cluster/health/network/chained-plugins.ts',
+  'diagnosis/gather/machine-report.ts',
+  'diagnosis/peers/gather.ts',
+  // Commands of pods.
+  'node/addons/cilium/agent.ts',
+  'node/addons/flannel/manual-nodes.ts',
+  'node/addons/metallb/metallb.ts',
+  // shellArgv itself, and the wrappers that enter a local machine.
+  'core/processes/script.ts',
+  'machines/local/local-machine.ts',
+];
+
+it('finds no hand-built `sh -c`: use runScript or scriptArgv', () => {
+  expect("exec(ctx, ['sh', '-c', renderScript(wipe), 'wipe'])").toMatch(HAND_BUILT);
+  const found = sourcesBelow('src').filter(({ text }) => HAND_BUILT.test(text));
+  expect(found.map(({ path }) => path.slice('src/'.length))).toEqual([...HAND_BUILT_EXCEPTIONS].sort());
+});
+
+it('finds shellArgv, which renders nothing, only where scriptArgv cannot be imported', () => {
+  const found = sourcesBelow('src').filter(({ text }) => /\bshellArgv\b[^;]*\/script\.ts'/.test(text));
+  expect(found.map(({ path }) => path).filter((path) => !/^src\/(core|artifacts)\//.test(path))).toEqual([
+    'src/node/scripts/script.ts',
+  ]);
 });

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: host-settings
 # Applies or undoes one entry of spec.hostFiles, hostSysctls or hostModules. Arguments: a function, and its arguments.
 set -euf
 . lib/host-settings.sh

@@ -14,6 +14,7 @@ import type { Machine } from '../../../machines/machine.ts';
 import type { CgroupFacts } from '../../../node/facts/cgroup-facts.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
 import { apiPortOf, flagOf } from '../../../node/facts/layout.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { ETCD_CLIENT_PORT, ETCD_PEER_PORT, KUBELET_PORT } from '../../../spec/network/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../../spec/types.ts';
 import { isOlder, parseVersion } from '../../../spec/versions/versions.ts';
@@ -137,7 +138,7 @@ async function hostObstacles(
   isNode: boolean,
 ): Promise<readonly Obstacle[]> {
   const member = role === 'control-plane' ? layout.member : undefined;
-  const { stdout } = await host.exec(ctx, ['sh', '-c', joinObstaclesScript, 'check', member?.dataDir ?? '']);
+  const { stdout } = await runScript(ctx, host, joinObstaclesScript, [member?.dataDir ?? '']);
   const lines = stdout.split('\n');
   const found: Obstacle[] = [];
   const add = (text: string, command: string, check?: string) =>

@@ -6,6 +6,7 @@ import type { Context } from '../../../core/context.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
 import { flagOf } from '../../../node/facts/layout.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../../spec/network/cidr.ts';
 import type { ClusterSpec, MachineSpec } from '../../../spec/types.ts';
 import { isOlder } from '../../../spec/versions/versions.ts';
@@ -39,7 +40,7 @@ export async function runtimeObstacles(
   config: KubeadmConfig,
 ): Promise<Obstacle[]> {
   if (model.layout.runtime?.name !== 'containerd') return [];
-  const { stdout } = await host.exec(ctx, ['sh', '-c', describeRuntimeScript]);
+  const { stdout } = await runScript(ctx, host, describeRuntimeScript);
   const driver = flagOf(model.layout.components.kubelet, 'cgroup-driver') ?? config.kubelet.cgroupDriver ?? 'cgroupfs';
   return containerdObstacles(host.name, stdout, String(driver), config.cluster.kubernetesVersion);
 }

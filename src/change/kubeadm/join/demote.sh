@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: demote
 # Makes a worker again of a node that did not become a control plane. Its kubelet and its pods keep running.
 # Arguments: the PKI directory, and etcd's data directory or nothing. $JOINING_PATH says what the host had before.
 set -eu

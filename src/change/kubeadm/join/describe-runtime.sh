@@ -1,3 +1,4 @@
+# name: describe-runtime
 # Prints the version and configuration of containerd, if it is installed.
 command -v containerd > /dev/null || exit 0
 containerd --version

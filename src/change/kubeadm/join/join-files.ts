@@ -9,7 +9,7 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import type { Layout } from '../../../node/facts/layout.ts';
 import { JOINING_PATH } from '../../../node/paths.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../../node/scripts/script.ts';
 import { KUBERNETES_DIR } from '../../../pki/names.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import type { Json } from '../config.ts';
@@ -104,7 +104,7 @@ export async function planFiles(ctx: Context, fleet: Fleet, machine: MachineSpec
 const MARK_SCRIPT = renderScript(markJoiningScript, { KUBERNETES_DIR });
 
 export async function markJoining(ctx: Context, host: Machine, { pkiDir }: Layout, isNode = false): Promise<void> {
-  await host.exec(ctx, ['sh', '-c', MARK_SCRIPT, 'mark', JOINING_PATH, pkiDir, isNode ? WAS_NODE : '']);
+  await runScript(ctx, host, MARK_SCRIPT, [JOINING_PATH, pkiDir, isNode ? WAS_NODE : '']);
 }
 
 export async function copyFiles(
@@ -113,7 +113,7 @@ export async function copyFiles(
   { files, directories }: Pick<JoinFiles, 'files' | 'directories'>,
 ): Promise<void> {
   const stdin = files.map(({ path }) => `wrote ${path}\n`).join('');
-  await host.exec(ctx, ['sh', '-c', recordCopiesScript, 'record-copies', JOINING_PATH, ...directories], { stdin });
+  await runScript(ctx, host, recordCopiesScript, [JOINING_PATH, ...directories], { stdin });
   await writeFiles(ctx, host, files);
 }
 

@@ -13,6 +13,7 @@ import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { findByName } from '../../../core/per-object.ts';
 import { JOINING_PATH } from '../../../node/paths.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { controlPlanes } from '../../../spec/types.ts';
 import { awaitHealthyEtcd } from '../../etcd/healthy-member.ts';
@@ -39,7 +40,7 @@ export async function prepareHost(ctx: Context, tools: Toolbox, join: Join): Pro
   if ((node !== undefined && !isPromotion) || (member !== undefined && !member.isLearner)) return;
   if (isJoining(facts) && !isPromotion) await undoJoin(ctx, tools, machine, model);
   const line = await hostsLine(ctx, host, fleet.machine(model.machine.name), fleet.spec.endpoint.host);
-  if (line !== undefined) await host.exec(ctx, ['sh', '-c', addHostsLineScript, 'add-hosts-line', line]);
+  if (line !== undefined) await runScript(ctx, host, addHostsLineScript, [line]);
   const files = await planFiles(ctx, fleet, machine, model);
   for (const path of files.kept)
     ctx.emit('warning', { text: `${host.name} keeps its ${path}, which differs from that of ${model.machine.name}` });

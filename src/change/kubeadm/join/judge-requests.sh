@@ -1,2 +1,3 @@
+# name: judge-requests
 # Prints the valid certificate requests. Both files are in the working directory.
 sh approve judge < requests

@@ -1,3 +1,4 @@
+# name: mark-joining
 # Records the files that a host has before it joins. Arguments: the record, the PKI directory, a last line.
 set -eu
 mkdir -p "$MANIFESTS_DIR" "${1%/*}" "$2"

@@ -4,6 +4,7 @@ import { hostPort } from '../../../core/network/host-port.ts';
 import { scaled } from '../../../core/time/time-factor.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import { apiPortOf } from '../../../node/facts/layout.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../../spec/types.ts';
 import type { Model } from '../machines.ts';
@@ -36,9 +37,7 @@ export async function verifyBackend(
   const endpoint = fleet.spec.endpoint.authority;
   const args = [endpoint, layout.apiServer?.certificateFile ?? '', String(scaled(ATTEMPTS)), String(scaled(2))];
   const options = { allowFailure: true, timeoutMs: 120_000 };
-  const { exitCode } = await fleet
-    .machine(machine.name)
-    .exec(ctx, ['sh', '-c', verifyBackendScript, 'verify', ...args], options);
+  const { exitCode } = await runScript(ctx, fleet.machine(machine.name), verifyBackendScript, args, options);
   const backend = hostPort(machine.address, apiPortOf(layout));
   if (exitCode === 0) ctx.emit('note', { text: `the load balancer at ${endpoint} sends connections to ${backend}` });
   else

@@ -6,7 +6,7 @@ import type { Machine } from '../../../machines/machine.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
 import type { Layout } from '../../../node/facts/layout.ts';
 import { JOINING_PATH } from '../../../node/paths.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { scriptArgv } from '../../../node/scripts/script.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { runWithFiles } from '../host.ts';
 import demoteScript from './demote.sh';
@@ -38,6 +38,6 @@ export async function openForWorkloads(ctx: Context, tools: Toolbox, name: strin
 export async function demote(ctx: Context, tools: Toolbox, name: string, { pkiDir, member }: Layout): Promise<void> {
   const labels = { [CONTROL_PLANE]: null, [NO_BALANCERS]: null };
   await (await tools.kube(ctx)).patch(`make ${name} a worker`, 'Node', { name }, mergePatch({ metadata: { labels } }));
-  const argv = ['sh', '-c', renderScript(demoteScript), 'demote', pkiDir, member?.dataDir ?? ''];
+  const argv = scriptArgv(demoteScript, [pkiDir, member?.dataDir ?? '']);
   await runWithFiles(ctx, tools.fleet.machine(name), 'undoing the promotion', argv, []);
 }

@@ -1,3 +1,4 @@
+# name: record-copies
 # Appends standard input to the record of a join. Arguments: the record, then directories to create.
 set -e
 record=$1

@@ -7,7 +7,7 @@ import { hasCode } from '../../../core/errors.ts';
 import { lastLine } from '../../../core/text.ts';
 import { waitFor } from '../../../core/time/wait.ts';
 import approveScript from '../../../node/control-plane/approve-kubelet-serving-certificates.sh';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../../node/scripts/script.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import { approveRequest } from '../../certificates/serving-certificates.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
@@ -15,6 +15,8 @@ import { runWithFiles, textFile } from '../host.ts';
 import judgeRequestsScript from './judge-requests.sh';
 
 const DEADLINE_MS = 60_000;
+
+const APPROVE_SCRIPT = renderScript(approveScript, { MACHINES_PATH: 'machines' });
 
 /** Approves only this node's requests, for its name and its address. `judge`: a control plane. Only warns. */
 export async function approveNewKubelet(
@@ -24,7 +26,6 @@ export async function approveNewKubelet(
   judge: string,
 ): Promise<void> {
   const condition = `kubectl logs works on ${name}`;
-  const script = renderScript(approveScript, { MACHINES_PATH: 'machines' });
   let problem = 'no response';
   try {
     await waitFor(ctx, { condition, deadlineMs: DEADLINE_MS, intervalMs: 1_000 }, async () => {
@@ -38,9 +39,9 @@ export async function approveNewKubelet(
         (request) => createdMs(request) >= (node?.createdMs ?? Number.POSITIVE_INFINITY),
       );
       if (items.length === 0) return problem;
-      const texts = { approve: script, machines: `${name} ${address}\n`, requests: JSON.stringify({ items }) };
+      const texts = { approve: APPROVE_SCRIPT, machines: `${name} ${address}\n`, requests: JSON.stringify({ items }) };
       const files = Object.entries(texts).map(([path, text]) => textFile(path, text));
-      const argv = ['sh', '-c', judgeRequestsScript];
+      const argv = scriptArgv(judgeRequestsScript);
       const output = await runWithFiles(ctx, tools.fleet.machine(judge), 'check the requests', argv, files);
       const valid = items.filter(({ metadata }) => output.split('\n').includes(metadata?.name ?? '?'));
       for (const request of valid) {

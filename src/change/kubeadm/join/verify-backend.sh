@@ -1,3 +1,4 @@
+# name: verify-backend
 # Succeeds when the endpoint presents this API server's certificate, which no other server has.
 # Arguments: the endpoint, the certificate file, the number of attempts, the seconds for each.
 own=$(openssl x509 -noout -fingerprint -in "$2") || exit 1

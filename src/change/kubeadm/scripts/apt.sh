@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: apt
 # Arguments: a mode, then packages as NAME=VERSION. With a trailing ~, another version will do if that one is gone.
 #   check:    changes nothing. Files below ./root count as if they were installed.
 #   kubeadm:  like check, then unpacks the kubeadm of the first package as $TARGET.

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: copy-etcd-tools
 # Copies etcd's tools from the image or installation of the running member, so that their version and architecture fit.
 # Arguments: their names. Prints those that it did not find.
 set -eu

@@ -1,8 +1,7 @@
-#!/bin/sh
+# name: describe-software
 # How a node got Kubernetes and its runtime. Arguments: the runtime's unit, then the paths of kubeadm, kubelet, kubectl.
 # Prints records separated by tabs: `package GROUP NAME VERSION hold|install`, `program GROUP PATH` for a plain file,
 # `config GROUP PATH`, and `source apt PATH` and `key apt PATH` for the repositories of the packages.
-set -u
 unit=$1
 shift
 packages=

@@ -1,3 +1,4 @@
+# name: last-errors
 # Prints the last log lines of etcd, the API server and the kubelet, if they are down.
 # shellcheck disable=SC2012,SC1003 # the kubelet names the files; tr deletes backslashes
 for pod in etcd kube-apiserver; do

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: read-files
 # Prints the files at and below the arguments, one on each line: mode, path and base64, separated by tabs.
 set -eu
 for path; do

@@ -1,9 +1,8 @@
-#!/bin/sh
+# name: release-machine
 # Removes what quorate has added to a host of an adopted cluster. Backups and the load balancer stay. Idempotent.
 # Arguments: `check`, `stop` (only the timers) or `remove`; the cluster's id; the directory of backups; packages to keep.
 # Exits with 46 if another cluster has the host, and with 47 if a change is unfinished; then nothing has changed.
 # Prints `kept WHAT`, separated by a tab, for what stays.
-set -u
 . lib/delete.sh
 backups=$3
 state=${ADDED_PACKAGES%/*}

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: render
 # Prints what kubeadm would write, in the format of read-files.sh. The working directory has config.yaml and patches/.
 # Arguments: kubeadm's path, and `control-plane` for the static pods and CoreDNS.
 set -eu

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: reset-node
 # Takes a kubeadm host out of its cluster. Packages, images and the owner's files stay. Safe to run again.
 # Arguments: kubeadm's path, the runtime's socket, the kubelet's directory, the PKI directory, etcd's data directory
 # and WAL directory (or empty), then more files to delete. After a join, $JOINING_PATH says what the host had before.

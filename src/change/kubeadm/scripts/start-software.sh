@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: start-software
 # Makes a new node's runtime and kernel settings take effect. Arguments: the runtime's unit, its socket, `restart` if
 # it has new settings, then the new files in modules-load.d and sysctl.d.
 set -eu

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: with-files
 # Runs the arguments in a private directory with the files of the tar archive on standard input, then deletes it.
 # The command goes on when the connection ends, because kubeadm cannot resume in the middle of a phase.
 set -eu

@@ -1,3 +1,4 @@
+# name: archive-files
 # Saves files for a rollback. Arguments: the archive, then absolute paths, which need not exist.
 set -eu
 archive=$1

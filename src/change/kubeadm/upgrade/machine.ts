@@ -6,6 +6,7 @@ import { clusterView } from '../../../cluster/view/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { messageOf } from '../../../core/errors.ts';
 import type { Layout } from '../../../node/facts/layout.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { versionOn } from '../../../spec/settings/held-workers.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../../spec/types.ts';
 import { isOlder } from '../../../spec/versions/versions.ts';
@@ -146,7 +147,7 @@ async function upgrade(
   );
   await installVersion(ctx, host, layout, version, former.held);
   await removeKubeletState(ctx, host, await unreadableCheckpoints(ctx, host, former.kubelet ?? '', version));
-  await host.exec(ctx, ['sh', '-c', restartKubeletScript, 'restart-kubelet']);
+  await runScript(ctx, host, restartKubeletScript);
   await waitUntilHealthy(ctx, tools, healthyAt({ machine, layout }, version));
 }
 

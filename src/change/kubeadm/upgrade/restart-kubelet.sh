@@ -1,2 +1,3 @@
+# name: restart-kubelet
 # Restarts the kubelet, whose package may have changed its unit.
 systemctl daemon-reload && systemctl restart kubelet.service

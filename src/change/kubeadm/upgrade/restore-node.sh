@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: restore-node
 # Rolls back the files and programs of a kubeadm host. Argument: their tar archive.
 set -eu
 . lib/stop-program.sh

@@ -6,7 +6,7 @@ import type { Machine } from '../../../machines/machine.ts';
 import type { Layout } from '../../../node/facts/layout.ts';
 import { KUBEADM_STATE_DIR, MANIFESTS_DIR, UPGRADING_PATH } from '../../../node/paths.ts';
 import { deleteCommand } from '../../../node/scripts/delete.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { runScript, scriptArgv } from '../../../node/scripts/script.ts';
 import { KUBERNETES_DIR } from '../../../pki/names.ts';
 import { installCommand, installWithApt } from '../apt.ts';
 import { STATIC_PODS } from '../differences.ts';
@@ -16,7 +16,6 @@ import archiveFilesScript from './archive-files.sh';
 import restoreScript from './restore-node.sh';
 
 const ARCHIVE = `${KUBEADM_STATE_DIR}/former.tar`;
-const RESTORE_SCRIPT = renderScript(restoreScript);
 
 export interface FormerState {
   /** Versions. */
@@ -61,7 +60,7 @@ export async function saveFormerState(
     `${KUBELET_DIR}/kubeadm-flags.env`,
     ...programs.map(({ path }) => path),
   ];
-  await host.exec(ctx, ['sh', '-c', archiveFilesScript, 'save', ARCHIVE, ...paths], { timeoutMs: 300_000 });
+  await runScript(ctx, host, archiveFilesScript, [ARCHIVE, ...paths], { timeoutMs: 300_000 });
   await host.writeFiles(ctx, [{ path: UPGRADING_PATH, content: JSON.stringify(state), mode: 0o600 }]);
   return state;
 }
@@ -83,7 +82,7 @@ export async function restoreFormerState(
       isLeftUndone: true,
     });
   }
-  await runWithFiles(ctx, host, 'the rollback', ['sh', '-c', RESTORE_SCRIPT, 'restore', ARCHIVE], []);
+  await runWithFiles(ctx, host, 'the rollback', scriptArgv(restoreScript, [ARCHIVE]), []);
 }
 
 export async function discardFormerState(ctx: Context, host: Machine): Promise<void> {

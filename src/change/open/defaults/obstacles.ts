@@ -16,6 +16,7 @@ import type { Context } from '../../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../../core/errors.ts';
 import { firstLine } from '../../../core/text.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { DEFAULTS } from '../../../spec/defaults.ts';
 import { apiServerPortOf } from '../../../spec/owners.ts';
 import { fenceDevicesOf } from '../../../spec/settings/fencing.ts';
@@ -144,7 +145,7 @@ async function podsWithManyTasks({ ctx, fleet, observed, kube }: ObstacleInput):
     (one) => isNode(one) && one.kubelet?.podPidsLimit === undefined && observed.machines[one.name]?.facts,
   );
   const read = async ({ name }: { readonly name: string }) =>
-    (await fleet.machine(name).exec(ctx, ['sh', '-c', podTasks, 'pod-tasks'])).stdout;
+    (await runScript(ctx, fleet.machine(name), podTasks)).stdout;
   const counts = (await mapLimit(nodes, NODES_AT_ONCE, read)).join('\n');
   // systemd writes the UID with underscores.
   const large = [...counts.matchAll(/pod([0-9a-f_-]{32,36})(?:\.slice)?\/pids\.current:(\d+)$/gm)]

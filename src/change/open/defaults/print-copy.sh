@@ -1,3 +1,4 @@
+# name: print-copy
 # Prints the modification time and the content of the first of its arguments that exists.
 for file; do
   [ -f "$file" ] || continue

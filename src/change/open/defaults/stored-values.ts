@@ -16,6 +16,7 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import { readClusterRecord } from '../../../machines/local/index.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { CLUSTER_FILE_PATH, WRITTEN_DIR } from '../../../node/paths.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { clusterFileText } from '../../../spec/export.ts';
 import { type FieldValues, isAdoptedFile, storedValuesOf, withStoredValues } from '../../../spec/omitted-fields.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -117,8 +118,8 @@ async function askControlPlanes(
   const stopAfter = (ms: number) => timers.push(setTimeout(() => stop.abort(), scaled(ms)));
   if (limitMs !== undefined) stopAfter(limitMs);
   const ask = async (machine: Machine): Promise<Answer> => {
-    const argv = ['sh', '-c', printCopy, 'print-copy', CLUSTER_FILE_PATH, WRITTEN_DIR + CLUSTER_FILE_PATH];
-    const [mtime = '', ...lines] = (await machine.exec(own, argv)).stdout.split('\n');
+    const args = [CLUSTER_FILE_PATH, WRITTEN_DIR + CLUSTER_FILE_PATH];
+    const [mtime = '', ...lines] = (await runScript(own, machine, printCopy, args)).stdout.split('\n');
     const values = valuesIn(spec, lines.join('\n'));
     if (values !== undefined) stopAfter(OTHERS_MS);
     return { mtime: Number(mtime), values };

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: carry-images
 # Carries images through a node's repair (change/machine/carry-images.ts). Export and import check their digests.
 # Arguments: a function of this file, and its arguments. Each line that save and restore print is a warning.
 set -eu

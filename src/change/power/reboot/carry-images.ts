@@ -9,7 +9,7 @@ import { QuorateError } from '../../../core/errors.ts';
 import { bytes } from '../../../core/terminal/format.ts';
 import { shellJoin } from '../../../core/text.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { scriptArgv } from '../../../node/scripts/script.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
@@ -18,7 +18,7 @@ import { evictionThreshold, type Need, type Threshold } from '../../software/tra
 import carryImages from './carry-images.sh';
 import { type ImagePlan, type ImageStore, parseImageStore, planImages } from './image-store.ts';
 
-export const CARRY_IMAGES: readonly string[] = ['sh', '-c', renderScript(carryImages), 'carry-images'];
+export const CARRY_IMAGES: readonly string[] = scriptArgv(carryImages);
 const INSPECT_TIMEOUT_MS = 120_000;
 /** A loaded image takes the space of its blobs, and about twice that for its unpacked layers. */
 const LOADED_FACTOR = 3;

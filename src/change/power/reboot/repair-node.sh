@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: repair-node
 # The stages of a node's repair (change/machine/repair-node.ts). Arguments: a function of this file, and its arguments.
 # Each line that a stage prints is a warning for the operator.
 set -eu

@@ -17,7 +17,7 @@ import type { MachineFacts } from '../../../node/facts/facts.ts';
 import { DISPOSABLE_STATE } from '../../../node/host/disposable-state.ts';
 import { KUBELET_STATE } from '../../../node/host/known-entries.ts';
 import { podNetwork } from '../../../node/network/pod-network.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../../node/scripts/script.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { specOn } from '../../../spec/settings/held-workers.ts';
 import type { ClusterSpec, MachineSpec } from '../../../spec/types.ts';
@@ -30,7 +30,7 @@ import { CARRY_IMAGES, checkImages, namesAndLabels } from './carry-images.ts';
 import repairNode from './repair-node.sh';
 
 const SCRIPT = renderScript(repairNode, { KUBELET_STATE, ...DISPOSABLE_STATE });
-export const REPAIR_NODE: readonly string[] = ['sh', '-c', SCRIPT, 'repair-node'];
+export const REPAIR_NODE: readonly string[] = scriptArgv(SCRIPT);
 /** An image store can have millions of files. */
 const STAGE_TIMEOUT_MS = 1_800_000;
 const DROP_TIMEOUT_MS = 15_000;

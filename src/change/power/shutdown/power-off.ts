@@ -4,7 +4,7 @@ import { hasCode, QuorateError } from '../../../core/errors.ts';
 import { waitFor } from '../../../core/time/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../../node/scripts/script.ts';
 import { shutdownSeconds } from '../../../spec/settings/kubelet-values.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import { readBoot } from '../../machine/boot.ts';
@@ -24,7 +24,7 @@ export async function requestPowerOff(ctx: Context, remote: Machine): Promise<vo
   };
   try {
     const options = { allowFailure: true, timeoutMs: ASK_DEADLINE_MS, onOutput };
-    const { exitCode, stderr } = await remote.exec(ctx, ['sh', '-c', POWER_OFF, 'poweroff'], options);
+    const { exitCode, stderr } = await runScript(ctx, remote, POWER_OFF, [], options);
     // Other codes mean that the shutdown has ended the command.
     if (exitCode === 1 && !(await readBoot(ctx, remote)).isShuttingDown)
       throw new QuorateError('MACHINE_FAILED', `systemctl poweroff failed: ${stderr.trim()}`);

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: check-raise
 # Prints why this machine's etcd member cannot get a higher revision, or nothing. Argument: its data directory.
 PATH=$TOOLS_DIR:$PATH
 etcdutl snapshot restore --help 2>&1 | grep -q -e --bump-revision ||

@@ -1,7 +1,6 @@
-#!/bin/sh
+# name: forget-revisions
 # Lets a node forget the revisions and pods that it has seen. Arguments: the revision stamp, then `restart` or
 # `keep` for the kubelet. The kubelet restarts kube-proxy and the pod network's agent, which run in pods.
-set -u
 . lib/stop-program.sh
 install -d -m 0700 /var/lib/quorate
 printf '%s\n' "$1" > "$RESTORED_PATH"

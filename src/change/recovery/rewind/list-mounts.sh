@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: list-mounts
 # Prints the mounts of volumes, the kubelet's records of CSI volumes, what an unfinished run has noted, whether pods may
 # run, and the containers of CSI plugins. Argument: the kubelet's root directory. It touches no mount, so a dead volume
 # cannot block it.

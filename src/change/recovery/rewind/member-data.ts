@@ -6,7 +6,7 @@ import { messageOf } from '../../../core/errors.ts';
 import { lastLine } from '../../../core/text.ts';
 import { throwIfAborted } from '../../../core/time/wait.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../../node/scripts/script.ts';
 import { TRANSFER_PORT } from '../../../spec/network/ports.ts';
 import { copyPrivately, type FileOn } from '../../software/transfer/private-copy.ts';
 import restoreMember from './restore-member.sh';
@@ -91,7 +91,7 @@ export async function restoreData(
     `--bump-revision=${revision - meta.revision}`,
     '--mark-compacted',
   ];
-  const argv = ['sh', '-c', RESTORE_SCRIPT, 'restore', revisionStamp(revision), dataDir, ...flags];
+  const args = [revisionStamp(revision), dataDir, ...flags];
   const env = database === undefined ? undefined : { DATABASE: database };
-  await remote.exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS, env });
+  await runScript(ctx, remote, RESTORE_SCRIPT, args, { timeoutMs: RESTORE_DEADLINE_MS, env });
 }

@@ -4,7 +4,7 @@ import type { Context } from '../../../core/context.ts';
 import { parseJson } from '../../../core/text.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import type { NodeLayout } from '../../../node/facts/layout.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../../node/scripts/script.ts';
 import { csiVolumeId } from '../../volumes/held.ts';
 import listScript from './list-mounts.sh';
 import releaseScript from './release-mounts.sh';
@@ -61,22 +61,21 @@ export interface NodeVolumes {
   readonly plugins: readonly string[];
 }
 
+const LIST_SCRIPT = renderScript(listScript, { MOVED_VOLUMES_PATH });
+
 /** Throws the errors of Machine.exec. */
 export async function readNodeVolumes(ctx: Context, machine: Machine, kubelet?: NodeLayout): Promise<NodeVolumes> {
-  const script = renderScript(listScript, { MOVED_VOLUMES_PATH });
-  const argv = ['sh', '-c', script, 'list-mounts', kubelet?.rootDir ?? '/var/lib/kubelet'];
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: READ_DEADLINE_MS });
-  const lines = stdout.split('\n').map((line) => line.split('\t'));
-  const linesOf = (kind: string) => lines.flatMap(([first, ...fields]) => (first === kind ? [fields] : []));
-  const mounts = linesOf('mount')
+  const args = [kubelet?.rootDir ?? '/var/lib/kubelet'];
+  const { records } = await runScript(ctx, machine, LIST_SCRIPT, args, { timeoutMs: READ_DEADLINE_MS });
+  const mounts = records('mount')
     .map(([target = '', device = '']): Mount => ({ target, device, pod: podOf(target) }))
     .filter(({ target }) => !PRIVATE_VOLUME.test(target))
     .reverse();
-  const volumes = csiVolumes(linesOf('noted').flat(), linesOf('record'), mounts);
+  const volumes = csiVolumes(records('noted').flat(), records('record'), mounts);
   const [recorded] = volumes.flatMap(({ record }) => record.nodeName ?? []);
   const node = recorded ?? kubelet?.name ?? machine.name;
-  const hasContainers = linesOf('containers').length > 0;
-  return { machine, node, mounts, volumes, hasContainers, plugins: linesOf('plugin').flat() };
+  const hasContainers = records('containers').length > 0;
+  return { machine, node, mounts, volumes, hasContainers, plugins: records('plugin').flat() };
 }
 
 /** The map of a raw device ends with the pod's UID. */
@@ -140,9 +139,10 @@ export async function noteMoved(ctx: Context, machine: Machine, volumes: readonl
   else await machine.exec(ctx, ['rm', '-f', MOVED_VOLUMES_PATH]);
 }
 
+const RELEASE_SCRIPT = renderScript(releaseScript, { UNRELEASED_PATH });
+
 /** Without mounts, it checks only those of an earlier run. Throws the errors of Machine.exec. */
 export async function releaseMounts(ctx: Context, machine: Machine, mounts: readonly Mount[]): Promise<void> {
-  const script = renderScript(releaseScript, { UNRELEASED_PATH });
-  const argv = ['sh', '-c', script, 'release-mounts', ...mounts.map(({ target }) => target)];
-  await machine.exec(ctx, argv, { timeoutMs: RELEASE_DEADLINE_MS });
+  const targets = mounts.map(({ target }) => target);
+  await runScript(ctx, machine, RELEASE_SCRIPT, targets, { timeoutMs: RELEASE_DEADLINE_MS });
 }

@@ -5,7 +5,7 @@ import type { Observation } from '../../../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { type ClusterSpec, isNode } from '../../../spec/types.ts';
 import { type Phase, SERIAL_LANE, type Step, type StepDetail } from '../../plan/step.ts';
 import { incompletePlan } from '../../plan/warnings.ts';
@@ -102,7 +102,7 @@ async function run(ctx: Context, fleet: Fleet, observed: Observation, rewind: Re
   const older = await rewind.read(ctx, members);
   // A kubelet that starts without an API knows only static pods, so it neither starts nor stops others.
   await mapLimit(reachableNodes(fleet, observed), MACHINES_AT_ONCE, (name) =>
-    fleet.machine(name).exec(ctx, ['sh', '-c', restartKubelet], { timeoutMs: RESTART_DEADLINE_MS }),
+    runScript(ctx, fleet.machine(name), restartKubelet, [], { timeoutMs: RESTART_DEADLINE_MS }),
   );
   const nodes = await readPodsOfNodes(ctx, fleet, observed);
   const movedVolumes = await noteMoves(ctx, rewind, older, nodes);
@@ -146,8 +146,8 @@ export function forgetRevisionsSteps(spec: ClusterSpec, { machines }: Observatio
       run: (ctx, { fleet }) => {
         // The kubelets of control planes have just started.
         const kubelet = role === 'worker' ? 'restart' : 'keep';
-        const argv = ['sh', '-c', renderScript(forgetRevisions), 'forget-revisions', stamp, kubelet];
-        return fleet.machine(name).exec(ctx, argv, { timeoutMs: RESTART_DEADLINE_MS });
+        const args = [stamp, kubelet];
+        return runScript(ctx, fleet.machine(name), forgetRevisions, args, { timeoutMs: RESTART_DEADLINE_MS });
       },
     }));
 }

@@ -13,7 +13,7 @@ import type { Machine } from '../../../machines/machine.ts';
 import { sha256On } from '../../../machines/remote-files.ts';
 import { peerURL } from '../../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR, FORMER_DATA_PREFIX } from '../../../node/paths.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { stopProgram } from '../../machine/processes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../plan/step.ts';
@@ -81,8 +81,8 @@ export function raiseRevisionPhase(names: readonly string[], seenRevision = 0): 
 /** Throws MACHINE_UNFIT. */
 async function requireFit(ctx: Context, fleet: Fleet, members: readonly KeptMember[]): Promise<void> {
   for (const { machine, dataDir } of members) {
-    const argv = ['sh', '-c', renderScript(checkRaise), 'check-raise', dataDir];
-    const reasons = (await fleet.machine(machine).exec(ctx, argv)).stdout.trim().replaceAll('\n', '; ');
+    const { stdout } = await runScript(ctx, fleet.machine(machine), checkRaise, [dataDir]);
+    const reasons = stdout.trim().replaceAll('\n', '; ');
     if (reasons === '') continue;
     throw new QuorateError('MACHINE_UNFIT', `etcd's revision cannot be raised on ${machine}: ${reasons}`, {
       hint: `correct that on ${machine}, then run the same command again`,
@@ -134,7 +134,6 @@ async function stopAndRead(ctx: Context, fleet: Fleet, member: KeptMember) {
   const host = fleet.machine(member.machine);
   await host.exec(ctx, ['systemctl', 'stop', member.unit], { timeoutMs: 120_000 });
   await stopProgram(ctx, host, 'etcd');
-  const argv = ['sh', '-c', renderScript(readDatabase), 'read-database', member.dataDir];
-  const { stdout } = await host.exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS });
+  const { stdout } = await runScript(ctx, host, readDatabase, [member.dataDir], { timeoutMs: RESTORE_DEADLINE_MS });
   return { ...member, revision: (JSON.parse(stdout) as { readonly revision: number }).revision };
 }

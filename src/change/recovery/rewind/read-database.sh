@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: read-database
 # Prints the status of a stopped etcd member's database as JSON. Argument: its data directory.
 set -eu
 PATH=$TOOLS_DIR:$PATH

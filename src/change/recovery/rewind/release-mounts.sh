@@ -1,7 +1,6 @@
-#!/bin/sh
+# name: release-mounts
 # Unmounts volumes whose pods have stopped, and fails while another mount namespace still has one of their file systems.
 # Arguments: the mount points.
-set -u
 
 # file_systems TABLE...: prints `DEVICE TYPE SOURCE MOUNTPOINT`. The kernel reuses the numbers of virtual devices.
 file_systems() { sed -E 's/^[^ ]+ [^ ]+ ([^ ]+) [^ ]+ ([^ ]+) .* - ([^ ]+ [^ ]*) .*/\1 \3 \2/' "$@" 2>/dev/null; }

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: restore-member
 # Restores etcd's data from a snapshot. Arguments: the revision stamp, the data directory, then flags of etcdutl. One
 # rename puts the data in its place, so a killed run leaves all of it or none. With $DATABASE, the file of a stopped
 # member is the snapshot, and the present data moves aside at the last moment.

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: private-copy
 # Copies a secret file between two machines, over TLS. Arguments: an action, the file on this machine, the address of
 # this machine, that of the other, and for `fetch` the SHA-256.
 set -eu

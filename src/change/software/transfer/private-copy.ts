@@ -1,7 +1,7 @@
 // Copies a file with secrets from one machine to another, encrypted.
 import type { Context } from '../../../core/context.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../../node/scripts/script.ts';
 import { peerCredentials } from '../../../pki/peer-credentials.ts';
 import { connect, socatConstants } from './connect.ts';
 import script from './private-copy.sh';
@@ -16,7 +16,7 @@ export interface FileOn {
 /** Only root can read the copy, and a failure leaves none. One at a time for each sender. Throws like Machine.exec. */
 export async function copyPrivately(ctx: Context, from: FileOn, to: FileOn, sha256: string): Promise<void> {
   const stdin = await peerCredentials(PEER_NAME);
-  const start = ['sh', '-c', renderScript(script, { PEER_NAME, ...socatConstants() }), 'private-copy'];
+  const start = scriptArgv(renderScript(script, { PEER_NAME, ...socatConstants() }));
   const [sender, receiver] = [from.machine.address, to.machine.address];
   await connect(
     ctx,

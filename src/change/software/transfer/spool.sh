@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: spool
 # A machine's files in transit. Each is named after its SHA-256, and has the suffix .part until that is verified.
 # Arguments: an action, the name of a file, and what the action needs.
 set -eu

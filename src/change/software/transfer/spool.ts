@@ -9,7 +9,7 @@ import { createScratchDir } from '../../../core/files/scratch.ts';
 import { parseJson } from '../../../core/text.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { TRANSFER_DIR } from '../../../node/paths.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../../node/scripts/script.ts';
 import { connect, LONG, socatConstants } from './connect.ts';
 import type { Installed, Piece } from './pieces.ts';
 import script from './spool.sh';
@@ -40,7 +40,7 @@ export interface Spool extends Disk, Installed {
 const DAMAGED = 65;
 
 function spool(...args: readonly (string | number)[]): readonly string[] {
-  return ['sh', '-c', renderScript(script, { DAMAGED, ...socatConstants() }), 'spool', ...args.map(String)];
+  return scriptArgv(renderScript(script, { DAMAGED, ...socatConstants() }), args.map(String));
 }
 
 /** A copy is missing, or its size or checksum is wrong. If it was in the spool, the machine has removed it. */

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: copy-volume
 # The copies of a move. Arguments: an action, the volume's name, its path on this machine, and what the action needs.
 set -eu
 . lib/moving-volume.sh

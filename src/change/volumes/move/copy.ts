@@ -3,7 +3,7 @@ import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { bytes } from '../../../core/terminal/format.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../../node/scripts/script.ts';
 import { peerCredentials } from '../../../pki/peer-credentials.ts';
 import { TRANSFER_PORT } from '../../../spec/network/ports.ts';
 import script from './copy-volume.sh';
@@ -30,10 +30,10 @@ interface PassResult {
   readonly errors: readonly string[];
 }
 
-const argvOf = ({ name, path }: Site, action: string, ...args: readonly string[]): readonly string[] => [
-  ...['sh', '-c', renderScript(script, { PEER_NAME, TRANSFER_PORT })],
-  ...['copy-volume', action, name, path, ...args],
-];
+const SCRIPT = renderScript(script, { PEER_NAME, TRANSFER_PORT });
+
+const argvOf = ({ name, path }: Site, action: string, ...args: readonly string[]): readonly string[] =>
+  scriptArgv(SCRIPT, [action, name, path, ...args]);
 
 /** Trusts nothing that an earlier run has copied. Its methods throw VOLUME_NOT_MOVED, and what Machine.exec throws. */
 export class VolumeCopy {

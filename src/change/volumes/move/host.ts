@@ -2,7 +2,7 @@
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import script from './move-volume.sh';
 
 /** Counting, syncing and deleting take as long as the volume is large. */
@@ -32,9 +32,9 @@ export interface Room {
 
 type Action = 'measure' | 'room' | 'hide' | 'users' | 'unhide' | 'place' | 'mark' | 'keep' | 'discard';
 
-export async function onSite(ctx: Context, site: Site, action: Action, ...args: readonly string[]): Promise<string> {
-  const argv = ['sh', '-c', renderScript(script), 'move-volume', action, site.name, site.path, ...args];
-  const { exitCode, stdout, stderr } = await site.host.exec(ctx, argv, { ...SLOW, allowFailure: true });
+export async function onSite(ctx: Context, site: Site, action: Action, ...more: readonly string[]): Promise<string> {
+  const args = [action, site.name, site.path, ...more];
+  const { exitCode, stdout, stderr } = await runScript(ctx, site.host, script, args, { ...SLOW, allowFailure: true });
   if (exitCode === 0) return stdout.trim();
   throw new QuorateError('VOLUME_NOT_MOVED', `on ${site.host.name}, ${stderr.trim() || `${action} has failed`}`);
 }

@@ -9,6 +9,7 @@ import type { Machine } from '../../../machines/machine.ts';
 import { installPackages } from '../../../machines/packages/packages.ts';
 import { proxyVariables } from '../../../node/containerd/proxy.ts';
 import missingCommands from '../../../node/scripts/missing-commands.sh';
+import { runScript } from '../../../node/scripts/script.ts';
 import { drainDeadline } from '../../applications/paced-drain.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { type Report, VolumeCopy } from './copy.ts';
@@ -32,7 +33,7 @@ const PROGRESS_MS = 1_000;
 const NOTE_MS = 60_000;
 
 export async function missingPrograms(ctx: Context, host: Machine): Promise<readonly string[]> {
-  return (await host.exec(ctx, ['sh', '-c', missingCommands, 'missing', ...PROGRAMS])).stdout.match(/\S+/g) ?? [];
+  return (await runScript(ctx, host, missingCommands, PROGRAMS)).stdout.match(/\S+/g) ?? [];
 }
 
 /** Its methods throw VOLUME_NOT_MOVED, and the errors of machines and of the API. */

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: revocation-marks
 # Creates the marks that are given as arguments, and prints all marks. A mark is an empty file, so none can be damaged.
 set -eu
 . lib/sync.sh

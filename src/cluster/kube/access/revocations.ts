@@ -2,7 +2,7 @@
 import type { Context } from '../../../core/context.ts';
 import { throwIfAborted } from '../../../core/time/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { runScript } from '../../../node/scripts/script.ts';
 import { machinesOf } from '../../../spec/types.ts';
 import marksScript from './revocation-marks.sh';
 
@@ -21,7 +21,6 @@ export interface StoredRevocations extends Revocations {
 /** These keep the marks through the loss of all control planes. */
 const HOLDING_WORKERS = 3;
 const TIMEOUT_MS = 15_000;
-const SCRIPT = renderScript(marksScript);
 const KINDS = ['revoked', 'missing'] as const;
 /** A name from a backup or a machine becomes a file name. */
 const MARK = /^[a-z0-9][a-z0-9:-]*\.(revoked|missing)$/;
@@ -67,9 +66,9 @@ async function exchange(
 ): Promise<StoredRevocations> {
   const others = machinesOf(fleet.spec, 'worker').slice(HOLDING_WORKERS);
   const names = fleet.spec.machines.flatMap((one) => (others.includes(one) || !isUp(one.name) ? [] : one.name));
-  const argv = ['sh', '-c', SCRIPT, 'revocations', ...marks.filter((mark) => MARK.test(mark))];
+  const args = marks.filter((mark) => MARK.test(mark));
   const results = await Promise.allSettled(
-    names.map((name) => fleet.machine(name).exec(ctx, argv, { timeoutMs: TIMEOUT_MS })),
+    names.map((name) => runScript(ctx, fleet.machine(name), marksScript, args, { timeoutMs: TIMEOUT_MS })),
   );
   throwIfAborted(ctx);
   const found = new Set(results.flatMap((one) => (one.status === 'fulfilled' ? one.value.stdout.split('\n') : [])));

@@ -5,7 +5,7 @@ import { hostPort } from '../../../core/network/host-port.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { monitoringServiceIps, PROMETHEUS_PORT } from '../../../node/addons/monitoring/names.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../../node/scripts/script.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Alert } from '../picture.ts';
 import { END_OF_RESPONSE, openPollStream, type PollStream } from './link.ts';
@@ -20,7 +20,7 @@ const SCRIPT = renderScript(pollAlertsScript, { END_OF_RESPONSE });
 /** Opens a stream that answers each line with Prometheus's alerts. Throws the errors of Machine.open. */
 export function openAlerts(ctx: Context, spec: ClusterSpec, machine: Machine) {
   const url = `http://${hostPort(monitoringServiceIps(spec).prometheus, PROMETHEUS_PORT)}/api/v1/alerts`;
-  return machine.open(ctx, ['sh', '-c', SCRIPT, 'quorate-alerts', url]);
+  return machine.open(ctx, scriptArgv(SCRIPT, [url]));
 }
 
 interface PrometheusAlert {

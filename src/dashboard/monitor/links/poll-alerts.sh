@@ -1,3 +1,4 @@
+# name: poll-alerts
 # Requests the URL in its argument for each line of input. A response is one line of JSON, or empty.
 while read -r _; do
   echo

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: sample
 # Answers each line on standard input until its end. Arguments: the virtual IP where the machine may hold it, `etcd`
 # where it has a member, `haproxy` on a load balancer; otherwise `-`. The first line of an answer comes before
 # anything is read, so a slow part does not make the machine seem dead.

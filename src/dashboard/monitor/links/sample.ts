@@ -3,9 +3,10 @@
 
 import { parseBackends } from '../../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../../core/context.ts';
+import { recordsOf } from '../../../core/processes/script.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { type OperatorLock, parseLock } from '../../../node/facts/lock-holder.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, scriptArgv } from '../../../node/scripts/script.ts';
 import { type ClusterSpec, etcdMachines, loadBalancers, type MachineSpec } from '../../../spec/types.ts';
 import { END_OF_RESPONSE } from './link.ts';
 import sample from './sample.sh';
@@ -57,12 +58,7 @@ export function parseSample(lines: readonly string[]): MachineSample | undefined
     ...(vip === undefined ? {} : { holdsVip: vip === 'vip held' }),
     ...(member === undefined ? {} : { member }),
     ...(Object.keys(backends).length === 0 ? {} : { backends }),
-    ...parseLock(
-      own
-        .find((line) => line.startsWith('lock\t'))
-        ?.split('\t')
-        .slice(1),
-    ),
+    ...parseLock(recordsOf(own.join('\n'))('lock')[0]),
   };
 }
 
@@ -119,5 +115,5 @@ export function openSampler(ctx: Context, spec: ClusterSpec, machine: Machine) {
     isAmong(etcdMachines(spec)) ? 'etcd' : '-',
     balances && spec.loadBalancer.type === 'haproxy' ? 'haproxy' : '-',
   ];
-  return machine.open(ctx, ['sh', '-c', SAMPLE_SCRIPT, 'quorate-look', ...argv]);
+  return machine.open(ctx, scriptArgv(SAMPLE_SCRIPT, argv));
 }

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: api-flood
 # Each client lists pods, ConfigMaps and events through the machine's own API server as fast as it answers, on one
 # connection. The credentials are the machine's own and never leave it.
 . lib/load.sh

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: certificate-expired
 # A component serves with expired certificates. $PAIRS: paths without .crt and .key.
 . lib/component.sh
 

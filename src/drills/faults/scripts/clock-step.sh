@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: clock-step
 # The clock jumps by $JUMP_SECONDS, or runs $PERCENT faster; both may be negative. Its time service is off meanwhile.
 
 # tick [MICROSECONDS]: by how much each tick moves the clock. The kernel allows 10 % more or less.

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: cpu-hog
 . lib/load.sh
 
 inject() { start_loops "$LOOPS" :; }

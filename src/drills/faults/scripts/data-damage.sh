@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: data-damage
 # Damages or deletes the data of an etcd member.
 . lib/component.sh
 . lib/delete.sh

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: disk-full
 # The disk with etcd's data is full. The preparation moves the data to a small filesystem in a file, which the fault
 # fills.
 . lib/component.sh

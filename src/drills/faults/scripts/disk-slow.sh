@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: disk-slow
 # Limits the writes of etcd per second. Each is followed by fdatasync, so one takes at least 1000/$WRITES_PER_SECOND ms.
 . lib/component.sh
 

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: etcd-no-space
 # etcd raises NOSPACE when its file reaches the quota. Then the cluster accepts only deletions. etcdctl can only list
 # and disarm alarms, so this uses the HTTP gateway of etcd.
 . lib/layout.sh

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: etcd-operation
 # Maintenance of etcd at the worst moment.
 . lib/layout.sh
 

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: machine-hang
 # Freezes all processes but init and the ancestors of this script. The kernel still answers pings and accepts
 # connections, as when a disk hangs.
 . lib/operator.sh

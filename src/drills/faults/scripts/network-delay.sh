@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: network-delay
 # netem(8) delays what the machine sends by $DELAY_MS, give or take $JITTER_MS.
 . lib/device.sh
 

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: network-drop
 . lib/device.sh
 . lib/operator.sh
 . lib/packets.sh

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: own-host
 # Reports whether this host runs the drill.
 . lib/own-host.sh
 

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: power-off
 # Without a provider a machine cannot be switched on again. So it drops all packets but SSH while it would be off, and
 # then restarts without writing anything to disk (halt(8): --force twice, --no-sync).
 . lib/device.sh

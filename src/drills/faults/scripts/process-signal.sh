@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: process-signal
 # A component gets $SIGNAL. KILL: the kernel resets all connections, so peers notice at once. TERM: it stops gracefully,
 # and is restarted. STOP: the kernel still accepts connections, but no answer comes.
 . lib/component.sh

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: process-stop
 # A component is stopped, and not started again: its manifest is moved away, or its unit is stopped.
 . lib/component.sh
 

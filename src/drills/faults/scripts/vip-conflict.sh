@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: vip-conflict
 # Two machines hold the virtual IP, as after a split of the network that VRRP uses. The new one announces itself to its
 # neighbours.
 . lib/device.sh

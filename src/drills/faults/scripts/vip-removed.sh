@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: vip-removed
 . lib/device.sh
 
 inject() { ip addr del "$VIRTUAL_IP/32" dev "$(device_of "$ADDRESS")"; }

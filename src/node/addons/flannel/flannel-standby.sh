@@ -1,6 +1,5 @@
 #!/bin/sh
 # Written by quorate. Runs its arguments, flanneld, until the flanneld of kube-flannel-ds runs on this node.
-set -u
 trap 'exit 0' TERM
 
 # The shell handles a signal during `wait`, but not during a command.

@@ -1,6 +1,5 @@
 #!/bin/sh
 # Purges the data of deleted volumes when its time is over, and earlier, oldest first, while its disk is short of space.
-set -u
 . lib/kept-volumes.sh
 
 # Most runs find nothing, and this starts no process.

@@ -1,7 +1,6 @@
 #!/bin/sh
 # Written by quorate. Metrics that the node exporter does not have: certificates, backups, the virtual IP, reboots, the
 # Node. It runs every half minute, so it starts few programs while nothing has changed.
-set -u
 export LC_ALL=C
 . lib/certificates.sh
 . lib/metrics.sh

@@ -3,7 +3,6 @@
 # Arguments: SCOPE UPTIME NETWORK... A connection stays open if it has received a packet since that uptime of this
 # machine. SCOPE is `api-server`, `idle-api-server` (without connections that have unacknowledged data), or `all`,
 # which adds the connections of pods.
-set -u
 export CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true
 scope=$1 since=$2
 shift 2

@@ -4,7 +4,6 @@
 # Written by quorate. Probes the other nodes, and closes this node's connections to the pods of one that is lost.
 # The API supplies the list of nodes. The probes decide, so connections also end while the API is down.
 export LC_ALL=C
-set -u
 
 # By the node's name. `misses`: probes in a row without a response. `since`: this machine's uptime at the first miss.
 declare -A address=() networks=() state=() boot=() has_responded=() misses=() since=() awaited=()

@@ -15,6 +15,6 @@ port_holders() (
       done < "/proc/$pid/cgroup"
       # shellcheck disable=SC2086 # its fields
       set -- ${stat##*) }
-      printf 'listener\t%s\t%s\t%s\t%s\t%s\n' "$place" "$pid" "$program" "$group" "${20}"
+      printf 'listener\t%s\t%s\t%s\t%s\t%s\n' "$place" "$pid" "$program" "$group" "${20-}"
     done
 ) 2>/dev/null

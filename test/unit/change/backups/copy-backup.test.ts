@@ -43,10 +43,10 @@ function site(spec: ClusterSpec, facts: (name: string) => object | undefined = (
         .digest('hex');
     rules.push(
       {
-        when: ({ argv }) => argv[3] === 'prepare-copy',
+        when: ({ argv }) => argv[3] === 'prepare-backup-copy',
         answer: ({ argv }) => ({ stdout: files.has(`${argv[4]}/${argv[5]}`) ? 'present\n' : '' }),
       },
-      { when: ({ argv }) => argv[3] === 'own-host', answer: {} },
+      { when: ({ argv }) => argv[3] === 'is-operator-host', answer: {} },
       { when: ['sha256sum'], answer: ({ argv }) => ({ stdout: sumOf(argv[2]) }) },
     );
   }
@@ -144,7 +144,7 @@ describe('with one control plane, a backup', () => {
 
   it('has no second copy if quorate runs on that machine, and the command ends by saying so', async () => {
     const { copy, inside, warnings } = site(spec);
-    inside('cp1').rules.unshift({ when: ({ argv }) => argv[3] === 'own-host', answer: { stdout: 'yes' } });
+    inside('cp1').rules.unshift({ when: ({ argv }) => argv[3] === 'is-operator-host', answer: { stdout: 'yes' } });
     expect(await copy()).toEqual(['cp1']);
     const text = expect.stringMatching(
       /has no second copy, .*runs on cp1 itself.*: quorate backup fetch demo-\w+-cp1$/,

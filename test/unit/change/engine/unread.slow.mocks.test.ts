@@ -16,7 +16,6 @@ import { replaceMachine } from '../../../../src/cli/commands/machine/replace.ts'
 import { resetMachine } from '../../../../src/cli/commands/reset.ts';
 import { plan } from '../../../../src/cli/operations/plan.ts';
 import { up } from '../../../../src/cli/operations/up.ts';
-import { FACTS_SCRIPT } from '../../../../src/cluster/machines/machine-facts.ts';
 import type { Context } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import type { MachineDriver } from '../../../../src/machines/machine.ts';
@@ -109,7 +108,7 @@ async function hosts(ctx: Context): Promise<MachineDriver> {
       .inside(built, name)
       .rules.push(
         { when: ({ argv }) => argv[0] === 'systemctl', answer: {} },
-        { when: ({ argv }) => argv[3] === 'keep', answer: ({ argv }) => ({ stdout: argv[4] }) },
+        { when: ({ argv }) => argv[3] === 'keep-last-good', answer: ({ argv }) => ({ stdout: argv[4] }) },
       );
   const machine: MachineDriver['machine'] = (spec, wanted) => {
     const real = driver.machine(spec, wanted);
@@ -117,7 +116,8 @@ async function hosts(ctx: Context): Promise<MachineDriver> {
       if (what && isLost(`${wanted.name} ${what}`)) throw new QuorateError('MACHINE_UNREACHABLE', LOST);
     };
     const kindOf = (argv: readonly string[]) =>
-      argv[2] === FACTS_SCRIPT ? 'facts' : ['list', 'status', 'services'].find((word) => argv.includes(word));
+      ({ facts: 'facts', 'etcd-status': 'status' })[argv[3] ?? ''] ??
+      ['list', 'status', 'services'].find((word) => argv.includes(word));
     return {
       ...real,
       exec: async (own, argv, options) => read(kindOf(argv)) ?? real.exec(own, argv, options),

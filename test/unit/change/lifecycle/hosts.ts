@@ -207,16 +207,16 @@ export class World {
   }
 
   #run(ctx: Context, name: string, argv: readonly string[]): string | undefined {
-    const [label, first = '', second = ''] = argv[0] === 'sh' ? argv.slice(3) : argv;
+    const [label, first = '', second = '', third = ''] = argv[0] === 'sh' ? argv.slice(3) : argv;
     const change = (what: string, work: (host: Host) => unknown) => void this.change(ctx, name, what, work);
     const { api, saved } = this.host(name);
-    if (label === 'own-pids') return first === 'kube-apiserver' && api === 'running' ? '7' : '';
-    if (label === 'keep' || label === 'save') {
-      if (saved === undefined || label === 'save')
+    if (label === 'own_pids') return first === 'kube-apiserver' && api === 'running' ? '7' : '';
+    if (label === 'keep-last-good' || label === 'archive-files') {
+      if (saved === undefined || label === 'archive-files')
         change('save', (host) => Object.assign(host, { saved: { ...softwareOf(host), state: first } }));
       return this.host(name).saved?.state;
     }
-    if (label === 'restore' || argv.includes('restore'))
+    if (label === 'restore-last-good' || argv.includes('restore-node'))
       return change('roll back', (host) => {
         Object.assign(
           host,
@@ -225,15 +225,15 @@ export class World {
         );
         this.startKubelet(name);
       });
-    if (label === 'rotation' && name === 'cp1')
-      return void this.change(ctx, first, second.includes('drain') ? 'leave HAProxy' : 'join HAProxy', (host) => {
-        host.isInBalancer = !second.includes('drain');
+    if (label === 'tell-haproxy' && name === 'cp1')
+      return void this.change(ctx, second, third.includes('drain') ? 'leave HAProxy' : 'join HAProxy', (host) => {
+        host.isInBalancer = !third.includes('drain');
       });
     if (label === 'move-manifests') {
       const moved = { aside: api === 'none' ? api : 'aside', back: api === 'aside' ? 'running' : api }[first] ?? 'none';
       return change(`manifests ${first}`, (host) => Object.assign(host, { api: moved }));
     }
-    if (label === 'wipe') return change('wipe', (host) => this.wipe(name, host));
+    if (label === 'wipe-machine') return change('wipe', (host) => this.wipe(name, host));
     const line = argv.join(' ');
     if (line === `rm -f ${paths.API_SERVER_MANIFEST}`)
       return change(
@@ -245,7 +245,7 @@ export class World {
     if (argv.includes(paths.LAST_GOOD_DIR) || argv.includes(paths.KUBEADM_STATE_DIR))
       return change('discard', (host) => Object.assign(host, { saved: undefined, marks: {} }));
     if (
-      (label === 'units' && second.includes('kubelet')) ||
+      (label === 'change-units' && second.includes('kubelet')) ||
       label === 'restart-kubelet' ||
       /restart kubelet\.service$/.test(line)
     )

@@ -158,7 +158,7 @@ describe('a node that was deleted', () => {
     await step.run(ctx, { ...box, fleet });
     expect(commands).toEqual([
       expect.stringContaining('systemctl restart kubelet'),
-      expect.stringMatching(/signal-program TERM flanneld$/),
+      expect.stringMatching(/signal_program TERM flanneld$/),
     ]);
     const deleted = api?.requests.flatMap(({ method, path }) => (method === 'DELETE' ? [path.split('/').at(-1)] : []));
     expect(deleted).toEqual(['web-1', 'dns-1', 'agent-1']);

@@ -30,7 +30,7 @@ const flagged = (value: string) => ({ apiServer: { extraArgs: { 'shutdown-delay-
 function toolsFor(spec: ClusterSpec, server: (log: readonly string[]) => string, failed?: string) {
   const recorded = recordingTools(spec, (argv) => {
     if (argv[3] === 'running-api-server') return server(recorded.log);
-    return argv[3] === 'own-pids' ? (server(recorded.log).split(' ')[0] ?? '') : '';
+    return argv[3] === 'own_pids' ? (server(recorded.log).split(' ')[0] ?? '') : '';
   });
   const probe = async () => (failed === undefined ? { ready: true } : { ready: false, failedChecks: [failed] });
   return { log: recorded.log, tools: { ...recorded.tools, probe } satisfies Toolbox };
@@ -115,7 +115,7 @@ describe('the removal of an API server', () => {
     const { tools, log } = toolsFor(slow, () => (Date.now() < endMs ? '7 200s' : ''), failed);
     await stopApi(ctx, tools, 'cp1', 'aside');
     expect(Date.now()).toBeGreaterThanOrEqual(endMs);
-    expect(log.filter((line) => line.includes('signal-program'))).toEqual([]);
+    expect(log.filter((line) => line.includes('signal_program'))).toEqual([]);
   });
 });
 
@@ -126,7 +126,7 @@ describe('machines that shut down', () => {
     const seconds = await secondsOf(() => leaveBalancer(ctx, tools.fleet, { apiServers }, machines));
     return {
       seconds,
-      signalled: log.flatMap((line) => /^(\w+): sh -c .*kill -TERM .* kill 7$/s.exec(line)?.[1] ?? []),
+      signalled: log.flatMap((line) => /^(\w+): sh -c .*kill -TERM .* terminate 7$/s.exec(line)?.[1] ?? []),
     };
   }
 

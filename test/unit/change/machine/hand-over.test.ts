@@ -66,10 +66,10 @@ describe('a kubelet that restarts', () => {
   async function order(before: ClusterSpec, spec: ClusterSpec): Promise<readonly string[]> {
     const input = fileGroupInput(spec, await healthyCluster(before), machineOf(spec, 'cp1')) ?? expect.fail('cp1');
     const { tools, log } = recordingTools(spec, (argv): string =>
-      argv[3] === 'own-pids' && !log.includes(`cp1: rm -f ${API_SERVER_MANIFEST}`) ? '7' : '',
+      argv[3] === 'own_pids' && !log.includes(`cp1: rm -f ${API_SERVER_MANIFEST}`) ? '7' : '',
     );
     await applyChange(ctx, tools, input, { ...(machineChange(input) ?? expect.fail('a change')), binaries: [] });
-    const marks = /stop kubelet|stop-program etcd(?= 0$)|(?<=write .*)(etcd|kube-apiserver)\.yaml$|units \w+ kubelet/;
+    const marks = /stop kubelet|stop_program etcd(?= 0$)|(?<=write .*)(etcd|kube-apiserver)\.yaml$|units \w+ kubelet/;
     return log.flatMap((line) => marks.exec(line)?.[0] ?? []);
   }
 
@@ -77,7 +77,7 @@ describe('a kubelet that restarts', () => {
     const at = (kubernetesVersion: string) => makeSpec({ overrides: { kubernetesVersion } });
     expect(await order(at(PREVIOUS_MINOR), at(VERSION))).toEqual([
       'stop kubelet',
-      'stop-program etcd',
+      'stop_program etcd',
       'etcd.yaml',
       'kube-apiserver.yaml',
       'units no kubelet',

@@ -69,8 +69,8 @@ describe('cpuManagerPolicy: static for a running node', () => {
     const node = { metadata: { name: machine.name }, spec: {}, status };
     let isBack = false;
     const { tools, log } = recordingTools(spec, (argv) => {
-      isBack ||= argv[3] === 'restore';
-      if (argv[3] === 'keep') return argv[4] ?? '';
+      isBack ||= argv[3] === 'restore-last-good';
+      if (argv[3] === 'keep-last-good') return argv[4] ?? '';
       return isBack ? 'ActiveState=active\nNRestarts=0\n' : 'ActiveState=activating\nNRestarts=10\n';
     });
     const api = await startApi(ctx, ({ method, path, body }) => {
@@ -99,11 +99,11 @@ describe('cpuManagerPolicy: static for a running node', () => {
     await expect(step.run(ctx, tools)).rejects.toMatchObject({ code: 'ROLLED_BACK', hint });
     await api.close();
     const marks =
-      /^cordon|^w1: systemctl stop|^w1: rm -f .*_state$|^w1: write|(?<= )(?:units|restore)(?= (?:no|yes) | 0$)/;
+      /^cordon|^w1: systemctl stop|^w1: rm -f .*_state$|^w1: write|(?<= )(?:change-units|restore-last-good)(?= (?:no|yes) | 0$)/;
     const removal = ['w1: systemctl stop', `w1: rm -f -- ${CPU}`];
     expect(log.flatMap((line) => marks.exec(line)?.[0] ?? [])).toEqual([
-      ...['cordon', ...removal, 'w1: write', 'units'],
-      ...[...removal, 'restore', 'cordon'],
+      ...['cordon', ...removal, 'w1: write', 'change-units'],
+      ...[...removal, 'restore-last-good', 'cordon'],
     ]);
   });
 

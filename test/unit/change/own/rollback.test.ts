@@ -37,8 +37,8 @@ async function roll(isHelped: boolean): Promise<QuorateError> {
   });
   let isBack = false;
   const recorded = recordingTools(spec, (argv) => {
-    isBack ||= argv[3] === 'restore';
-    if (argv[3] === 'keep') return argv[4] ?? '';
+    isBack ||= argv[3] === 'restore-last-good';
+    if (argv[3] === 'keep-last-good') return argv[4] ?? '';
     return isBack && isHelped ? 'ActiveState=active\nNRestarts=0\n' : 'ActiveState=activating\nNRestarts=10\n';
   });
   const tools = { ...recorded.tools, kube: async () => api.kube };

@@ -40,7 +40,7 @@ function outage(logs: Readonly<Record<string, string>>, responding = ['cp1'], se
       answer: (_, { spec: { name } }) => ({ stdout: `${time} stderr F ${logs[name] ?? ''}\n` }),
     },
     {
-      when: ({ argv }, { spec: { name } }) => argv.includes('members') && responding.includes(name),
+      when: ({ argv }, { spec: { name } }) => argv.includes('peer-members') && responding.includes(name),
       answer: { stdout: '[{"id":"1","name":"cp1"}]' },
     },
     { when: ({ argv }) => argv.includes('list-mounts') || argv.includes('check-raise'), answer: {} },
@@ -93,7 +93,7 @@ it('a recovery that failed while it grew the cluster is continued with up', asyn
   outage({});
   const status = JSON.stringify([{ Status: { header: { member_id: 1 }, leader: 1 } }]);
   const rules: FakeRule[] = [
-    { when: ({ argv }) => argv.includes('status'), answer: { stdout: status } },
+    { when: ({ argv }) => argv.some((word) => word.endsWith('status')), answer: { stdout: status } },
     { when: () => true, answer: { stdout: '{"members":[{"ID":1,"name":"cp1"}]}' } },
   ];
   const driver = createFakeDriver({ power: 'running', rules });

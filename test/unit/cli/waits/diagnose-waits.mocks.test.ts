@@ -36,8 +36,9 @@ type Request = 'list' | 'own list' | 'own status' | 'all statuses' | 'peer port'
 
 function requestOf(argv: readonly string[]): Request | undefined {
   if (argv.includes('member')) return argv.includes('--consistency=s') ? 'own list' : 'list';
-  if (argv.includes('status')) return argv.includes('endpoint') ? 'own status' : 'all statuses';
-  return argv.includes('members') ? 'peer port' : undefined;
+  if (argv.includes('status')) return 'own status';
+  if (argv.includes('etcd-status')) return 'all statuses';
+  return argv.includes('peer-members') ? 'peer port' : undefined;
 }
 
 interface Trace {

@@ -24,7 +24,7 @@ const ALL = [...PLANES, 'w1', 'w2'];
 const on = (machines: readonly string[], script: string) => machines.map((name) => `${name} ${script}`);
 
 const FIRST = [...on(ALL, 'facts'), 'cp1 member list', '/api/v1/namespaces/kube-public/configmaps/cluster-info'];
-const SECOND = [...on(ALL, 'use'), '/apis/networking.k8s.io/v1/servicecidrs'];
+const SECOND = [...on(ALL, 'use-services'), '/apis/networking.k8s.io/v1/servicecidrs'];
 const QUICK = [...SECOND, ...on(PLANES, 'self-report')];
 const THOROUGH = [...SECOND, ...on(ALL, 'self-report'), ...on(ALL, 'describe-host'), ...on(PLANES, 'probe-loss')];
 

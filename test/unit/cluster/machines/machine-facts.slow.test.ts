@@ -224,6 +224,14 @@ describe('machine facts', () => {
     expect(units['kubelet.service']).toMatchObject({ active: false, state, activeSinceMs });
   });
 
+  it.skipIf(!canMount)('has the name of a system without a version, such as Debian testing', () => {
+    const withRelease = `mount -t tmpfs run /run && printf 'ID=debian\\nPRETTY_NAME=forky\\n' > /run/os-release
+      mount --bind /run/os-release /etc/os-release && sh -c "$0" facts -- 2>/dev/null`;
+    const text = execFileSync('unshare', [...PRIVATE, 'sh', '-c', withRelease, FACTS_SCRIPT], { encoding: 'utf8' });
+    const { os } = parseMachineFacts(text, '127.0.0.1', { fromMs: Date.now(), toMs: Date.now() });
+    expect(os).toEqual({ id: 'debian', versionId: '', name: 'forky' });
+  });
+
   it.skipIf(!canMount)('has the unencrypted snapshots that earlier releases left, and no others', () => {
     const [old, mine] = ['before-v1.36.1-to-v1.36.3-20261120T120000Z.db', 'mine.db'];
     const withSnapshots = `mount -t tmpfs lib /var/lib && mkdir -p /var/lib/quorate/snapshots && cd /var/lib/quorate/snapshots

@@ -26,7 +26,7 @@ it.each([
 ])('after the small requests have arrived, %s', (_what, codes, lost) => {
   const [from, to] = [makeMachine({ name: 'cp1' }), makeMachine({ name: 'cp2', address: '127.0.0.1' })];
   // This function replaces the command that would connect.
-  const timeout = `codes=(${codes}); timeout() { ((size <= 500)) || return "\${codes[turn++]}"; }`;
+  const timeout = `size=0 turn=0 codes=(${codes}); timeout() { ((size <= 500)) || return "\${codes[turn++]}"; }`;
   const argv = ['-c', `${timeout}\n${SIZES_SCRIPT}`, 'probe-sizes', `${to.address} 2380`];
   const output = execFileSync('bash', argv, { encoding: 'utf8' });
   expect(output).toContain(' 500\n');

@@ -26,7 +26,8 @@ describe('a fault inside a machine', () => {
   const fault = scriptFault({
     name: 'x',
     title: () => 'x',
-    script: `inject() { echo injected >>"$did"; note_boot "$FAULT_DIR/boot"; }
+    script: `# name: x
+inject() { echo injected >>"$did"; note_boot "$FAULT_DIR/boot"; }
 heal() { if is_same_boot "$FAULT_DIR/boot"; then echo healed >>"$did"; else echo "another boot" >>"$did"; fi; }
 . lib/fault.sh
 `,
@@ -189,7 +190,7 @@ describe('the scripts of all scenarios', () => {
     if (call.fault !== 'data-damage') await fault?.heal?.(silentContext(), tools, active(call.options));
     const scripts = [
       ...files.values(),
-      ...log.flatMap((line) => line.match(/: sh -c ([\s\S]*) fault \w+$/)?.[1] ?? []),
+      ...log.flatMap((line) => line.match(/: sh -c ([\s\S]*) [\w-]+ \w+$/)?.[1] ?? []),
     ];
     expect(scripts.length).toBeGreaterThan(0);
     for (const script of scripts) {

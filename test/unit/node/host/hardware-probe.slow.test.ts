@@ -10,7 +10,7 @@ import type { Machine } from '../../../../src/machines/machine.ts';
 import { stalledDisk } from '../../../../src/node/facts/disk-writes.ts';
 import { parseHardwareReport } from '../../../../src/node/facts/hardware-report.ts';
 import { hardwareProbeScript } from '../../../../src/node/host/hardware-probe.ts';
-import { renderScript, withFixedTimeouts } from '../../../../src/node/scripts/script.ts';
+import { installedScript, renderScript } from '../../../../src/node/scripts/script.ts';
 import { useDirectory } from '../../../helpers/system/directory.ts';
 import { until } from '../../../support/wait.ts';
 
@@ -44,7 +44,7 @@ function startProbe(rm: string, kernel: Readonly<Record<string, string>> = {}): 
     PROC_DIR: 'proc',
   });
   const programs = `findmnt() { echo any 8:0 tank/data; }; ip() { :; }; rm() { ${rm}; }\n`;
-  const text = programs + withFixedTimeouts(script, () => 1).replace('exec findmnt', 'findmnt');
+  const text = programs + installedScript(script, () => 1).replace('exec findmnt', 'findmnt');
   probes.push(spawn('bash', ['-c', text], { cwd: root, detached: true, stdio: 'ignore' }));
 }
 

@@ -51,7 +51,12 @@ describe.skipIf(!canChroot())('short scripts', () => {
     ['kubeadm/missing-files', ['/fakes/ctr', '/a b'], '/a b\n'],
     ['kubeadm/report-apt-exit', ['false'], 'apt exited with 1\n'],
     ['kubeadm/restart-kubelet', [], 'daemon-reload\nrestart kubelet.service\n'],
-    ['label-images', ['a', 'b'], '-n k8s.io images label a x=\n-n k8s.io images label b x=\n', { LABEL: 'x=' }],
+    [
+      'label-images',
+      ['', 'a', 'b'],
+      '-n k8s.io images label a x=\n-n k8s.io images label b x=\n',
+      { PINNED_LABEL: 'x' },
+    ],
     ['missing-commands', ['sh', 'absent'], 'absent\n'],
     ['power-off', [], 'asked\npoweroff\n', { ASKED: 'asked' }],
     ['read-hardware-report', [], ''],

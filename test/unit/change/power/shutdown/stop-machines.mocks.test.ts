@@ -74,11 +74,11 @@ class Site {
 
   #run(name: string, [, , , label, verb]: readonly string[]): object {
     if (this.log.includes(`poweroff ${name}`)) throw new QuorateError('MACHINE_UNREACHABLE', 'no route');
-    if (label === 'own-host' && name === this.ownHost) return { stdout: 'yes' };
+    if (label === 'is-operator-host' && name === this.ownHost) return { stdout: 'yes' };
     if (label === 'read-boot') return { stdout: 'boot-1\n\n' };
-    if (label === 'poweroff' && name === this.refusing) return { exitCode: 1, stderr: 'Operation inhibited' };
-    if (label === 'poweroff') this.log.push(`poweroff ${name}`);
-    if (label === 'lock' && name === 'cp1' && verb !== 'beat') this.log.push(`${verb} lock`);
+    if (label === 'power-off' && name === this.refusing) return { exitCode: 1, stderr: 'Operation inhibited' };
+    if (label === 'power-off') this.log.push(`poweroff ${name}`);
+    if (label === 'operator-lock' && name === 'cp1' && verb !== 'beat') this.log.push(`${verb} lock`);
     return {};
   }
 
