@@ -13,7 +13,7 @@ import { filesOn } from './helpers.ts';
 const fromInit = (cni: 'flannel' | 'cilium') => parseSpec(renderClusterYaml({ cni })).spec;
 const reference = fromInit('flannel');
 
-const SPECS: readonly ClusterSpec[] = [
+export const SPECS: readonly ClusterSpec[] = [
   { ...reference, monitoring: { enabled: true }, hostSysctls: [{ values: { 'net.core.somaxconn': 8192 } }] },
   fromInit('cilium'),
   parseSpec(clusterYaml('e2e-cilium')).spec,
