@@ -2,11 +2,12 @@
 
 import type { KubeState } from '../../cluster/observed-kube.ts';
 import type { Context } from '../../core/context.ts';
+import { parseRows, recordsOf } from '../../core/processes/script.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { parseJson } from '../../core/text.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../node/scripts/script.ts';
 import type { Exit, MachineReport } from '../reports/types.ts';
 import { HISTORY_MS } from '../reports/types.ts';
 import selfReport from './self-report.sh';
@@ -30,14 +31,13 @@ export async function readMachineReport(
   allowedBytes?: number,
 ): Promise<MachineReport> {
   const namespaces = new Set(['kube-system', ...workloads.map(({ namespace }) => namespace)]);
-  const argv = ['sh', '-c', SCRIPT, 'self-report', String(allowedBytes ?? 'max'), ...namespaces];
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 20_000 });
+  const args = [String(allowedBytes ?? 'max'), ...namespaces];
+  const { stdout } = await runScript(ctx, machine, SCRIPT, args, { timeoutMs: 20_000 });
   return parseMachineReport(machine.name, stdout, workloads);
 }
 
 export function parseMachineReport(machine: string, text: string, workloads: Workloads): MachineReport {
-  const records = escapeControlCharacters(text.split('\n').map((line) => line.split('\t')));
-  const of = (kind: string) => records.flatMap(([first, ...fields]) => (first === kind ? [fields] : []));
+  const of = recordsOf(escapeControlCharacters(parseRows(text)));
   const msOf = (seconds = '') => Number(seconds) * 1000;
   const exits = [
     ...of('container').flatMap((fields) => containerExit(fields, workloads)),

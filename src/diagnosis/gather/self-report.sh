@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: self-report
 # Prints what a machine's components have recorded about themselves, for diagnosis/gather/machine-report.ts.
 # Times are in seconds since the epoch. It writes no file. `status` waits for it, so it uses builtins where it can.
 # Arguments: the memory limit of a local machine or `max`, then the namespaces of the cluster's own pods.
@@ -32,8 +32,9 @@ for namespace in "$@"; do
   for log in /var/log/containers/*_"$namespace"_*.log; do
     name=${log##*/} id=${log##*-}
     [ -f "$statuses/${id%.log}/status" ] || continue
+    status=
     read -r status < "$statuses/${id%.log}/status"
-    case $status in *'"FinishedAt":0,'*) ;; *) record container "$namespace" "${name%%_*}" "$status" ;; esac
+    case $status in '' | *'"FinishedAt":0,'*) ;; *) record container "$namespace" "${name%%_*}" "$status" ;; esac
   done
 done
 

@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: describe-host
 # Prints the settings that diagnosis/peers/ compares between machines: `@NAME`, a tool's output, `@exit CODE`.
 # It writes no file, because any disk may be full. Configuration files can hold secrets: never log the output.
 

@@ -8,7 +8,7 @@ import { sharedValue } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { runScript } from '../../node/scripts/script.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import {
   differences,
@@ -20,7 +20,6 @@ import {
 } from './compare.ts';
 import describeHost from './describe-host.sh';
 
-export const DESCRIBE_HOST_SCRIPT: string = renderScript(describeHost);
 const PEERS_PER_ROLE = 3;
 const SHOWN = 5;
 const MACHINES_AT_ONCE = 32;
@@ -122,8 +121,8 @@ async function readProfile(
   if (facts === undefined) return `${machine.name} is unreachable`;
   const all = Object.values(machines).flatMap((one) => one.facts ?? []);
   try {
-    const argv = ['sh', '-c', DESCRIBE_HOST_SCRIPT, 'describe-host'];
-    const { stdout } = await fleet.machine(machine.name).exec(ctx, argv, { timeoutMs: 90_000, allowFailure: true });
+    const options = { timeoutMs: 90_000, allowFailure: true };
+    const { stdout } = await runScript(ctx, fleet.machine(machine.name), describeHost, [], options);
     const profile = profileOf(fleet.spec, { machine, facts }, all, stdout);
     return profile.traits.size > 0 ? profile : `cannot read ${machine.name}: its commands fail`;
   } catch (error) {

@@ -73,9 +73,6 @@ const HAND_BUILT_EXCEPTIONS = [
   // Printed for a person to run.
   'cluster/health/machines/drop-ins.ts',
   'diagnosis/peers/trait.ts',
-  'cluster/health/network/chained-plugins.ts',
-  'diagnosis/gather/machine-report.ts',
-  'diagnosis/peers/gather.ts',
   // Commands of pods.
   'node/addons/cilium/agent.ts',
   'node/addons/flannel/manual-nodes.ts',

@@ -11,7 +11,7 @@ import { runsThere } from '../../../node/component.ts';
 import { CNI_DIR, NETWORK_NAMES } from '../../../node/network/chained-plugin.ts';
 import { POD_RETRY_SCRIPT_PATH, podRetry, podRetryScript } from '../../../node/network/pod-retry.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../../node/network/service-retry.ts';
-import { renderScript } from '../../../node/scripts/script.ts';
+import { renderScript, runScript } from '../../../node/scripts/script.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { onMachines } from '../../advice/next-step.ts';
 import type { Finding } from '../../findings/finding.ts';
@@ -54,17 +54,18 @@ export async function podRetryNotes(ctx: Context, fleet: Fleet, observed: Observ
   return [{ ...RETRY, title, command: hasScript ? load : `quorate up && ${load}` }, ...unchecked];
 }
 
+const FIRST_NETWORK_SCRIPT = renderScript(firstNetwork, {
+  CNI_DIR,
+  CHAINED_NETWORKS: Object.values(NETWORK_NAMES).join(' '),
+});
+
 /** Throws only ABORTED. */
 export async function displacedNetworkNotes(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
 ): Promise<readonly Finding[]> {
-  const script = renderScript(firstNetwork, {
-    CNI_DIR,
-    CHAINED_NETWORKS: Object.values(NETWORK_NAMES).join(' '),
-  });
-  const outputs = await runWhere(ctx, fleet, observed, script);
+  const outputs = await runWhere(ctx, fleet, observed, FIRST_NETWORK_SCRIPT);
   const displaced = outputs.filter(({ lines: [, state] }) => state === 'unchained' || state === 'unused');
   const notes = [...Map.groupBy(displaced, ({ lines: [network = ''] }) => network)].map(([network, same]): Finding => {
     const [name, ...path] = network.split(' ');
@@ -86,7 +87,7 @@ function runWhere(ctx: Context, fleet: Fleet, observed: Observation, script: str
   return mapLimit(nodes, PROBE_CONCURRENCY, async ({ name: node }): Promise<NodeOutput> => {
     try {
       const options = { timeoutMs: 20_000, allowFailure: true };
-      const { exitCode, stdout, stderr } = await fleet.machine(node).exec(ctx, ['sh', '-c', script], options);
+      const { exitCode, stdout, stderr } = await runScript(ctx, fleet.machine(node), script, [], options);
       const lines = escapeControlCharacters(stdout.split('\n').filter(Boolean));
       return exitCode === 0 ? { node, lines } : { node, lines, error: firstLine(stderr) || `exit code ${exitCode}` };
     } catch (error) {

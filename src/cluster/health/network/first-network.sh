@@ -1,4 +1,4 @@
-#!/bin/sh
+# name: first-network
 # Prints the name and file of the CNI network that containerd uses, unless quorate's plugin is chained to it. A second
 # line has `chained` if its pods have the retry rules, `unchained` if they do not, or `unused` without a pod.
 set -eu

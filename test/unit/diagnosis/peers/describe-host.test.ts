@@ -2,8 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { DESCRIBE_HOST_SCRIPT } from '../../../../src/diagnosis/peers/gather.ts';
+import describeHostScript from '../../../../src/diagnosis/peers/describe-host.sh';
 import { parseSections } from '../../../../src/diagnosis/peers/trait.ts';
+import { renderScript } from '../../../../src/node/scripts/script.ts';
 import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const root = useDirectory();
@@ -12,7 +13,8 @@ const UNREADABLE = '/proc/self/mem';
 
 /** Runs the sections that read files, without a timeout, and with the test's directory in place of the host's. */
 function describeFiles(): ReadonlyMap<string, readonly string[]> {
-  const script = DESCRIBE_HOST_SCRIPT.replace(/^ {2}section (?!"|recent-files)/gm, ': ')
+  const script = renderScript(describeHostScript)
+    .replace(/^ {2}section (?!"|recent-files)/gm, ': ')
     .replace(/timeout -s KILL \$\(\(.*?\)\)/, '')
     .replace(/(?<=[ '])\/(etc|run|var|opt)\//g, `${root}/`);
   return parseSections(execFileSync('sh', ['-c', script], { encoding: 'utf8', env: { PATH: '/usr/bin:/bin' } }));

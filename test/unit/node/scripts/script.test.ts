@@ -21,7 +21,6 @@ const NO_COMMANDS = [
   ...['boot-machine', 'hold-pods', 'ipmitool'],
   ...['list-tables', 'next-boot', 'time-writes'],
   ...['supervise', 'terminal'],
-  ...['describe-host', 'first-network', 'self-report'],
 ];
 
 describe('scripts for machines', () => {
