@@ -1,5 +1,6 @@
 // The reference pages, rendered from the code that they describe. A unit test compares them with the files in
 // docs/reference.
+
 import { readRecord } from '../test/record.ts';
 import { allTests } from '../test/suites.ts';
 import { renderAlertsPage } from './alerts.ts';
@@ -8,6 +9,7 @@ import { renderCliPage } from './cli.ts';
 import { renderClusterYamlPage } from './cluster-yaml.ts';
 import { renderErrorsPage } from './errors.ts';
 import { renderEventsPage } from './events.ts';
+import { renderInterruptedPage } from './interrupted.ts';
 import { renderMachinesPage } from './machines.ts';
 import { renderSecurityPage } from './security.ts';
 import { renderTestedPage, TESTED_PATH } from './tested.ts';
@@ -23,6 +25,7 @@ export async function renderReference(eventsSource: string): Promise<Readonly<Re
     'docs/reference/alerts.md': renderAlertsPage(),
     'docs/reference/machines.md': renderMachinesPage(),
     'docs/reference/security.md': renderSecurityPage(),
+    'docs/runbooks/run-interrupted.md': renderInterruptedPage(),
     [TESTED_PATH]: renderTestedPage(allTests('.'), readRecord('.')),
   };
 }

@@ -17,7 +17,7 @@ const DIAGNOSES = 'main/main diagnosis security/expired-certificates life adopt/
 const OVER_SSH =
   'machines/ssh machines/portable-operator artifacts/offline machines/drivers/ssh manual/production manual/own-hosts machines/vm';
 const DRIVERS = 'machines/drivers machines/local-host machines/host-errors';
-const CHANGES = `${ROLLS} ${JOINS} adopt/life change/interrupted-up change/histories`;
+const CHANGES = `${ROLLS} ${JOINS} adopt/life change/interrupted-up change/interrupted-operations change/histories`;
 const PHASES = 'network/cilium/from-flannel addons/charts diagnosis/changed-by-hand';
 const ON_MACHINES = 'power/reboot power/reboot-repair machines/ssh network/bgp network/cilium/from-flannel';
 const OWN = 'machines/ssh upgrades/components diagnosis/reports/kept-volume';

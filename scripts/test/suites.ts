@@ -3,7 +3,7 @@
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterName } from '../../test/support/clusters.ts';
-import { PREVIOUS_MINOR, VERSION } from '../../test/support/versions.ts';
+import { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from '../../test/support/versions.ts';
 import { FIXTURE_NAMES, FIXTURES, type FixtureName } from './fixtures.ts';
 
 /** The tests of `make test-full`, in order. */
@@ -21,6 +21,7 @@ const BOTH_MINORS = [VERSION, PREVIOUS_MINOR].map((version) => `--kubernetes-ver
 /** What a test needs besides the `pulls` of its fixture. */
 export const PULLS: Readonly<Record<string, readonly string[]>> = {
   'adopt/life': BOTH_MINORS,
+  'change/interrupted-operations': [VERSION, PREVIOUS_PATCH].map((version) => `--kubernetes-version ${version}`),
   'life/years': [`--kubernetes-version ${PREVIOUS_MINOR}`, '--with-monitoring'],
   'upgrades/minor': BOTH_MINORS,
   'upgrades/tested-set': BOTH_MINORS,

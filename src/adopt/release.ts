@@ -10,11 +10,11 @@ import { releaseMachine, stopTimers } from '../change/kubeadm/release-machine.ts
 import type { OpenCluster } from '../change/open/open-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { AWAITED } from '../change/plan/workload-record.ts';
-import { REBOOTS } from '../change/power/reboot/reboot-progress.ts';
 import { deleteRecord, readRecords } from '../cluster/addons/charts/record.ts';
 import { etcdctl, queryAnyMember } from '../cluster/etcd/etcdctl.ts';
 import { apiOf, unlessMissing } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
+import { REBOOTS } from '../cluster/nodes/reboot-progress.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';

@@ -21,10 +21,11 @@ import {
   type StoredArchive,
   type StoreProblem,
 } from '../backup-archive/store.ts';
-import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { MACHINES_ONLY } from '../change/engine/pass.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
+import { refuseUnfinished } from '../cluster/health/unfinished/guard.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import { refuseUnfinishedRewind } from '../cluster/view/unfinished-rewind.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
@@ -200,7 +201,7 @@ export async function pruneBackups(ctx: Context, spec: ClusterSpec, options: Pru
   return changeCluster(ctx, spec, { verb: 'backup prune' }, async () => {
     const fleet = openFleet(ctx, spec, options);
     // The backup that is being restored may be the oldest.
-    refuseUnfinishedRewind(await observe(ctx, fleet, MACHINES_ONLY));
+    refuseUnfinished(spec, await observe(ctx, fleet, MACHINES_ONLY), 'backup');
     const list = await listArchives(ctx, fleet);
     const { archives, problems } = list;
     const clusterId = clusterToPrune(list, options.clusterId);

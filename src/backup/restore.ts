@@ -2,14 +2,10 @@
 
 import { type ArchiveMeta, CLUSTER_ENTRY } from '../backup-archive/format.ts';
 import { checkBucketAfterRestore } from '../change/backups/check-backups.ts';
-import {
-  type ChangeOptions,
-  type ChangePlan,
-  type ChangeReport,
-  changeCluster,
-  MACHINES_ONLY,
-} from '../change/engine/change-cluster.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/engine/change-cluster.ts';
+import { MACHINES_ONLY } from '../change/engine/pass.ts';
 import { openFleet } from '../change/open/open-fleet.ts';
+import type { ChangePlan } from '../change/plan/change-plan.ts';
 import type { Phase } from '../change/plan/step.ts';
 import { learnedFrom } from '../change/recovery/rewind/learned.ts';
 import { newEtcdToken } from '../change/recovery/rewind/member-data.ts';

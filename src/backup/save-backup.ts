@@ -4,14 +4,15 @@ import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../backup-archive/forma
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
 import { copyBackup } from '../change/backups/copy-backup.ts';
 import { refreshMachineFiles } from '../change/backups/share-files.ts';
-import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { MACHINES_ONLY } from '../change/engine/pass.ts';
 import { observeAfterBoot } from '../change/open/await-boot.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
+import { refuseUnfinished } from '../cluster/health/unfinished/guard.ts';
 import { earlyRemoval } from '../cluster/machines/backup-attempts.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observation } from '../cluster/observed.ts';
-import { refuseUnfinishedRewind } from '../cluster/view/unfinished-rewind.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { Timeout } from '../core/time/time-factor.ts';
@@ -53,10 +54,9 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
   const start = Date.now();
   const fleet = openFleet(ctx, spec, options);
   const observed = await observeAfterBoot(ctx, spec, 'etcd', async () => {
-    const { machines } = await observe(ctx, fleet, MACHINES_ONLY);
-    // The backup could hold the data that a restore is replacing.
-    refuseUnfinishedRewind({ machines });
-    return observe(ctx, fleet, { parts: ['etcd'], machines });
+    const first = await observe(ctx, fleet, MACHINES_ONLY);
+    refuseUnfinished(spec, first, 'backup');
+    return observe(ctx, fleet, { parts: ['etcd'], machines: first.machines });
   });
   const machine = chooseMachine(fleet, observed, options.machine);
   const settings = { verb: 'backup save', isMinor: true };

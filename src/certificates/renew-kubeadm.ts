@@ -1,8 +1,8 @@
 // `quorate certs renew` on a kubeadm cluster: each machine's own kubeadm renews, one machine at a time.
 
 import { awaitReloaded } from '../change/certificates/await-certificates.ts';
-import type { ChangePlan } from '../change/engine/change-cluster.ts';
 import { signalProgram } from '../change/machine/processes.ts';
+import type { ChangePlan } from '../change/plan/change-plan.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/plan/step.ts';
 import type { Toolbox } from '../change/plan/toolbox.ts';
 import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';

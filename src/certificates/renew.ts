@@ -4,15 +4,11 @@
 import { awaitReloaded } from '../change/certificates/await-certificates.ts';
 import { issueLeafCertificates } from '../change/certificates/certificates.ts';
 import { refuseNewNames } from '../change/certificates/company-cas.ts';
-import {
-  type ChangeOptions,
-  type ChangePlan,
-  type ChangeReport,
-  changeCluster,
-  MACHINES_ONLY,
-} from '../change/engine/change-cluster.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/engine/change-cluster.ts';
+import { MACHINES_ONLY } from '../change/engine/pass.ts';
 import { observeWithRetries } from '../change/open/open-cluster.ts';
 import { openFleet } from '../change/open/open-fleet.ts';
+import type { ChangePlan } from '../change/plan/change-plan.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/plan/step.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observation } from '../cluster/observed.ts';

@@ -1,12 +1,14 @@
 // `quorate certs rotate-…`: replaces CAs and keys, stage after stage.
 
 import { refusePkiConflicts } from '../change/certificates/certificates.ts';
-import { currentRotation, ROTATION_COMMANDS } from '../change/certificates/rotation-state.ts';
-import { type ChangeOptions, type ChangePlan, changeCluster } from '../change/engine/change-cluster.ts';
+import { currentRotation } from '../change/certificates/rotation-state.ts';
+import { type ChangeOptions, changeCluster } from '../change/engine/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
 import { openCluster } from '../change/open/open-cluster.ts';
+import type { ChangePlan } from '../change/plan/change-plan.ts';
 import type { Phase } from '../change/plan/step.ts';
 import { PHASES } from '../change/up/phases.ts';
+import { refuseUnfinished } from '../cluster/health/unfinished/guard.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import { awaitKube } from '../cluster/kube/connect.ts';
 import type { Observation } from '../cluster/observed.ts';
@@ -25,6 +27,7 @@ import {
   encryptionPrefix,
   nextStages,
   ROTATION_STATE_PATH,
+  ROTATION_VERBS,
   type RotationDirection,
   type RotationKind,
   type RotationMaterial,
@@ -80,14 +83,16 @@ const BY_HAND: Readonly<Record<RotationKind, string>> = {
 export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions): Promise<RotateReport> {
   const start = Date.now();
   const { kind, direction, until } = options;
-  const verb = ROTATION_COMMANDS[kind].replace('quorate ', '');
-  requireLevel(spec, 'built', ROTATION_COMMANDS[kind], BY_HAND[kind]);
+  const verb = ROTATION_VERBS[kind];
+  requireLevel(spec, 'built', `quorate ${verb}`, BY_HAND[kind]);
   let title = '';
   const confirm = (plan: PlanReport) => options.confirm(plan, title);
   return changeCluster(ctx, spec, { ...options, verb, confirm }, async ({ apply }) => {
     let cluster = await openCluster(ctx, spec, options);
     requireAll(spec, cluster.observed);
-    const begun = requireSameKind(spec, cluster.observed, kind);
+    refuseUnfinished(spec, cluster.observed, 'rotation', { verb });
+    const begun = currentRotation(spec, cluster.observed)?.state;
+    if (begun === undefined) refusePkiConflicts(spec, cluster.observed);
     const stages = nextStages(kind, begun, direction, until);
     const material = await rotationMaterial(ctx, cluster.fleet, cluster.observed, options);
     const done: RotateReport['stages'][number][] = [];
@@ -125,16 +130,6 @@ function requireAll(spec: ClusterSpec, observed: Observation): void {
   const names = unreachable.map(({ name }) => name).join(', ');
   throw new QuorateError('MACHINE_UNREACHABLE', `${names}: no answer, and a rotation needs every machine`, {
     hint: 'bring the machine back, or remove it from cluster.yaml and run quorate up first',
-  });
-}
-
-/** The unfinished rotation. Throws ROTATION_UNFINISHED for one of another kind, PKI_CONFLICT for different keys. */
-function requireSameKind(spec: ClusterSpec, observed: Observation, kind: RotationKind): RotationState | undefined {
-  const state = currentRotation(spec, observed)?.state;
-  if (state === undefined) refusePkiConflicts(spec, observed);
-  if (state === undefined || state.kind === kind) return state;
-  throw new QuorateError('ROTATION_UNFINISHED', `another rotation is in progress, in stage "${state.stage}"`, {
-    hint: `finish it first: ${ROTATION_COMMANDS[state.kind]}`,
   });
 }
 

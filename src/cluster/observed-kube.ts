@@ -2,6 +2,8 @@ import type { RecordReading } from '../node/cluster-record.ts';
 import type { MeshCertificates } from '../pki/mesh.ts';
 import type { ApiUser } from './addons/api-users.ts';
 import type { FenceWatcher } from './fencing/fence-watcher.ts';
+import type { RebootEntry } from './nodes/reboot-progress.ts';
+import type { Move } from './volumes/move-progress.ts';
 
 /** A Node object in short. `roles`: from its node-role labels. `version`: of its kubelet. */
 export interface ObservedNode {
@@ -74,8 +76,19 @@ export interface KubeState {
   readonly dnsNodes: readonly string[];
 }
 
+/** What unfinished runs have stored in the cluster. */
+export interface RunProgress {
+  /** Machines whose applications a run has not seen recover. */
+  readonly awaited?: readonly string[];
+  /** A run has drained nodes, and has not spread their workloads again. */
+  readonly hasSpreadRecord?: boolean;
+  /** By machine. */
+  readonly reboots?: Readonly<Record<string, RebootEntry>>;
+  readonly volumeMoves?: readonly Move[];
+}
+
 /** It has no record until the cluster is complete. */
-export interface ObservedKube extends KubeState, RecordReading {
+export interface ObservedKube extends KubeState, RecordReading, RunProgress {
   /** Digests of all objects that quorate applied, by `kind/namespace/name`. */
   readonly addons: Readonly<Record<string, string>>;
   readonly misplaced?: readonly MisplacedService[];
@@ -87,10 +100,6 @@ export interface ObservedKube extends KubeState, RecordReading {
   readonly hasEndedOperatorPods?: true;
   /** Objects that hold an address of the API. */
   readonly apiUsers?: readonly ApiUser[];
-  /** Machines whose applications a run has not seen recover. */
-  readonly awaited?: readonly string[];
-  /** A run has drained nodes, and has not spread their workloads again. */
-  readonly hasSpreadRecord?: boolean;
   /** From kubeadm-config, as YAML. */
   readonly clusterConfiguration?: string;
 }

@@ -21,6 +21,7 @@ import type { HostInspection } from './machines/inspect-host.ts';
 import type { PingResult } from './machines/links.ts';
 import type { NextBoot } from './machines/next-boot.ts';
 import type { HostFileContents } from './named-files/host-files.ts';
+import type { LeftFault } from './observe/drill-faults.ts';
 import type { ClusterInspection } from './observe/inspect-cluster.ts';
 import type { StoredSettings } from './observe/stored.ts';
 import type { ObservedApiServer, ObservedKube } from './observed-kube.ts';
@@ -100,6 +101,8 @@ export interface Observation {
   readonly inspection?: ClusterInspection;
   /** Absent if no other process holds a lock, or has left one. */
   readonly run?: ObservedRun;
+  /** What killed drills of this host have not healed. */
+  readonly drillFaults?: readonly LeftFault[];
 }
 
 /** An observation in which the API was read, or is known to be absent. */

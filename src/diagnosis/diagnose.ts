@@ -7,7 +7,6 @@ import { type CheckedCondition, findProblems } from '../cluster/findings/conditi
 import type { Situation } from '../cluster/findings/finding.ts';
 import { type ConditionProblem, type Note, type PublishedSituation, publish } from '../cluster/findings/views.ts';
 import { totalLoss } from '../cluster/health/etcd/quorum.ts';
-import { unfinishedRun } from '../cluster/health/etcd/rewinds.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { refuseForeignCluster } from '../cluster/machines/foreign.ts';
@@ -35,6 +34,7 @@ import type { MachineExamination } from './examination.ts';
 import { gatherAll } from './gather/gather.ts';
 import { judgeCluster, openConditions } from './judge.ts';
 import { type RecentEvent, recentEvents } from './reports/history.ts';
+import { unfinishedRewinds } from './situations.ts';
 
 export interface Diagnosis extends Pick<MachineExamination, 'checks'> {
   readonly cluster: string;
@@ -111,7 +111,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     return {
       cluster: spec.name,
       ...(first.run && { run: first.run }),
-      situations: liveRun(first) ? [] : [publish(unfinishedRun(spec, first)[0] ?? (await lostCluster(ctx, fleet)))],
+      situations: liveRun(first) ? [] : [publish(unfinishedRewinds(spec, first)[0] ?? (await lostCluster(ctx, fleet)))],
       checks: [],
       problems: [],
       unexplained: [],

@@ -56,11 +56,11 @@ function checkedFaults(spec: ClusterSpec, { observed, probes }: Gathered): Machi
 
 function withRuns(
   spec: ClusterSpec,
-  { observed, reboots, isOfRun }: Gathered,
+  { observed, isOfRun }: Gathered,
   situations: readonly Situation[],
 ): readonly Situation[] {
   if (isOfRun) return situations.filter((one) => !one.isOfRun);
-  return reboots ? withUnfinishedRuns(spec, observed, reboots, situations) : situations;
+  return withUnfinishedRuns(spec, observed, situations);
 }
 
 /** These name a cause, so their machine needs no reboot or rebuild as a last resort. */

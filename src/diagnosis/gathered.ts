@@ -1,6 +1,5 @@
 // All that a diagnosis is made from. Commands differ only in how much of it they gather.
 
-import type { RebootProgress } from '../change/power/reboot/reboot-progress.ts';
 import type { Finding, Situation } from '../cluster/findings/finding.ts';
 import type { PathFault } from '../cluster/network/path-faults.ts';
 import type { Observation } from '../cluster/observed.ts';
@@ -15,7 +14,6 @@ export interface Gathered {
   readonly reports?: Reports;
   /** Notes of checks that send requests of their own, such as podRetryNotes. */
   readonly found?: readonly Finding[];
-  readonly reboots?: RebootProgress;
   readonly logs?: Logs;
   /** A repair is advised only with these, because a setting of the host can be the cause of any symptom. */
   readonly comparisons?: Comparisons;

@@ -14,7 +14,7 @@ import {
 import { machinesOf, scopeOf } from '../cluster/findings/where.ts';
 import { CHECKS, HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { withoutRebootNotes, withoutRepeatedRun } from './causes/unfinished-runs.ts';
+import { withoutRepeatedRuns } from './causes/unfinished-runs.ts';
 import { type Faults, findFaults } from './faults.ts';
 import type { Gathered } from './gathered.ts';
 import { workloadNotes } from './reports/complaints.ts';
@@ -66,7 +66,7 @@ function verdictOf([first]: readonly Finding[], conditions: readonly CheckedCond
 }
 
 function milderFindings(spec: ClusterSpec, gathered: Gathered, situations: readonly Situation[]): readonly Finding[] {
-  const { observed, reports, probes, comparisons, reboots = new Map(), found = [] } = gathered;
+  const { observed, reports, probes, comparisons, found = [] } = gathered;
   const reported = reports && [
     ...workloadNotes(observed, reports),
     ...(reports.claims ?? []).filter((one) => !isSituation(one)),
@@ -83,7 +83,7 @@ function milderFindings(spec: ClusterSpec, gathered: Gathered, situations: reado
     ...(probes?.heldPods ?? []),
     ...(reports ? killNotes(spec, observed, reports, situations) : []),
   ];
-  return notesDuringRun(observed, withoutRepeatedRun(situations, withoutRebootNotes(reboots, all)));
+  return notesDuringRun(observed, withoutRepeatedRuns(spec, observed, situations, all));
 }
 
 /** `undecided`: the conditions that could not be decided, but only if none has failed. */

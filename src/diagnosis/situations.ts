@@ -6,8 +6,8 @@ import { isBelow, type Layer } from '../cluster/findings/layers.ts';
 import { isSituation } from '../cluster/findings/views.ts';
 import { machineOf } from '../cluster/findings/where.ts';
 import { memberLog } from '../cluster/health/etcd/quorum.ts';
-import { unfinishedRun } from '../cluster/health/etcd/rewinds.ts';
 import { CHECKS } from '../cluster/health/health.ts';
+import { unfinishedFindings } from '../cluster/health/unfinished/check.ts';
 import type { Observation } from '../cluster/observed.ts';
 import { blockingRewind } from '../cluster/view/unfinished-rewind.ts';
 import { clusterView } from '../cluster/view/view.ts';
@@ -26,11 +26,22 @@ export function situationsOf(
   return applyRules(RULES_BEFORE_LOGS, spec, { observed }, findSituations(spec, observed, probed));
 }
 
+/** A restore or recovery explains why the machines seem empty, or the control plane is down. */
+export function unfinishedRewinds(spec: ClusterSpec, observed: Observation): readonly Situation[] {
+  return unfinishedFindings(spec, observed)
+    .filter(isSituation)
+    .filter(({ id }) => id !== 'run-interrupted');
+}
+
 /** The faults that are worth reporting. A fault in one of the lowest layers makes the others meaningless. */
 function findSituations(spec: ClusterSpec, observed: Observation, probed: readonly Situation[]): readonly Situation[] {
   const { life, leader } = clusterView(spec, observed);
-  if (life === 'new' || blockingRewind(observed)) return unfinishedRun(spec, observed);
-  const all = [...runChecks(CHECKS, spec, observed).filter(isSituation), ...probed];
+  if (life === 'new' || blockingRewind(observed)) return unfinishedRewinds(spec, observed);
+  // causes/unfinished-runs.ts adds the other unfinished operations, once the causes on their machines are known.
+  const checked = runChecks(CHECKS, spec, observed)
+    .filter(isSituation)
+    .filter(({ isOfRun }) => !isOfRun);
+  const all = [...checked, ...probed];
   const at = (layer: Layer) => all.filter((one) => one.layer === layer);
   const [operations, [alone], hosts] = [at('operation'), at('cluster'), at('host')];
   if (alone !== undefined) return [...operations, alone];

@@ -1,9 +1,11 @@
 // Everything that `quorate up` would refuse. `up`, `plan` and `doctor` all ask here, so they agree.
 
-import { type ChangePlan, planOrRefuse, runPrechecks } from '../change/engine/change-cluster.ts';
+import { queryGuards } from '../change/engine/guards/guard.ts';
+import { planOrRefuse } from '../change/engine/pass.ts';
 import type { PlannedPhase } from '../change/engine/plan.ts';
-import type { ToolboxOptions } from '../change/engine/toolbox.ts';
+import { createToolbox, type ToolboxOptions } from '../change/engine/toolbox.ts';
 import type { OpenCluster } from '../change/open/open-cluster.ts';
+import type { ChangePlan } from '../change/plan/change-plan.ts';
 import { upPlan } from '../change/up/up-plan.ts';
 import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
@@ -32,7 +34,8 @@ export async function checkPlan(
   const check = async () => {
     const plan = given ?? (await upPlan(ctx, cluster));
     planned = await planOrRefuse(ctx, cluster, plan, options);
-    await runPrechecks(ctx, cluster, plan, planned, options);
+    const tools = createToolbox(cluster.fleet, options);
+    await queryGuards(ctx, 'planned', { tools, observed: cluster.observed, plan, planned });
   };
   const refusals = await collectObstacles([check]);
   return { planned, refusals };

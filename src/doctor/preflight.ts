@@ -1,7 +1,7 @@
 // Checks before a cluster is built or changed. Reports every problem at once that would stop the run half-way.
 
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
-import { refuseForeignMachines } from '../change/engine/guards/guard.ts';
+import { refuseForeignMachines } from '../change/engine/guards/hosts.ts';
 import type { ToolboxOptions } from '../change/engine/toolbox.ts';
 import type { OpenCluster } from '../change/open/open-cluster.ts';
 import type { Observation } from '../cluster/observed.ts';

@@ -1,10 +1,12 @@
 // `quorate drill heal` and other cleanup after drills.
-import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
-import { refuseForeignMachines } from '../change/engine/guards/guard.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { refuseForeignMachines } from '../change/engine/guards/hosts.ts';
+import { MACHINES_ONLY } from '../change/engine/pass.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import type { CheckedCondition } from '../cluster/findings/condition.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
+import type { OutstandingFault } from '../cluster/observe/drill-faults.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
@@ -15,7 +17,7 @@ import type { ClusterSpec } from '../spec/types.ts';
 import { type DependencyOptions, type DrillDependencies, drillDependencies } from './parts.ts';
 import { NAMESPACE } from './probes/api.ts';
 import { ETCD_PREFIX } from './probes/etcd.ts';
-import { forgetTargets, type OutstandingFault, openFaultJournal } from './storage/fault-journal.ts';
+import { forgetTargets, openFaultJournal } from './storage/fault-journal.ts';
 
 export interface HealOptions extends DriverOptions, DependencyOptions {
   /** How long to wait for a healthy cluster, milliseconds. */

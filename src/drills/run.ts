@@ -3,12 +3,13 @@ import { randomInt } from 'node:crypto';
 import { cpus, release, totalmem, type } from 'node:os';
 import { join } from 'node:path';
 import { changeCluster } from '../change/engine/change-cluster.ts';
-import { refuseForeignMachines, refuseUnfinishedRecovery } from '../change/engine/guards/guard.ts';
+import { refuseForeignMachines } from '../change/engine/guards/hosts.ts';
 import { createToolbox, type ToolboxOptions } from '../change/engine/toolbox.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { describeConditions, evaluate } from '../cluster/findings/condition.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
 import { CURRENT_STATE_CONDITIONS } from '../cluster/health/health.ts';
+import { refuseUnfinished } from '../cluster/health/unfinished/guard.ts';
 import { needsTunnel } from '../cluster/kube/api-route.ts';
 import type { Observation } from '../cluster/observed.ts';
 import { poweredOffText } from '../cluster/view/powered-off.ts';
@@ -211,7 +212,7 @@ function warnOfSkips(ctx: Context, skipped: readonly Skip[]): void {
 /** Throws FOREIGN_MACHINE, QUORUM_RECOVERY_UNFINISHED, and DRILL_NOT_STEADY with the conditions that failed. */
 function refuseUnhealthy(spec: ClusterSpec, observed: Observation): void {
   refuseForeignMachines(spec, observed);
-  refuseUnfinishedRecovery(observed);
+  refuseUnfinished(spec, observed, 'drill');
   const conditions = evaluate(CURRENT_STATE_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
   if (conditions.length === 0) return;
   const lines = conditions.map(({ title, detail }) => `${title}: ${detail}`);

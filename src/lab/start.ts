@@ -1,7 +1,8 @@
 // Starts a lab: builds what its exercise begins with, and sets up the task.
 
 import { applyPhases } from '../change/engine/apply.ts';
-import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { MACHINES_ONLY } from '../change/engine/pass.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { openFleet } from '../change/open/open-fleet.ts';
 import type { Phase } from '../change/plan/step.ts';

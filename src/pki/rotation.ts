@@ -29,6 +29,13 @@ export const SIGNING_CERTIFICATE_PATH = `${ROTATION_DIR}/signing-ca.crt`;
 
 export type RotationKind = 'authorities' | 'service-account' | 'encryption';
 
+/** The command of each kind, after `quorate`. */
+export const ROTATION_VERBS: Readonly<Record<RotationKind, string>> = {
+  authorities: 'certs rotate-ca',
+  'service-account': 'certs rotate-sa-key',
+  encryption: 'certs rotate-encryption-key',
+};
+
 /**
  * The stages of each kind, in order, each followed by its completed form (trust, trusted). `back` and `restore` are the
  * rollback, which must run to its end.

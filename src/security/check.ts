@@ -29,7 +29,7 @@ import { fixFor } from './owners-fixes.ts';
 export const STATES = ['failed', 'unknown', 'yours', 'passed', 'not-applicable'] as const;
 export type State = (typeof STATES)[number];
 
-export interface Evidence {
+export interface ControlResult {
   readonly found: string;
   /** Absent for the whole cluster. */
   readonly machines?: readonly string[];
@@ -43,7 +43,7 @@ export interface CheckedControl {
   readonly owner: Control['owner'];
   readonly state: State;
   readonly expects: string;
-  readonly evidence: readonly Evidence[];
+  readonly evidence: readonly ControlResult[];
   /** Commands, or lines for cluster.yaml. Empty if there is nothing to do. */
   readonly fixes: readonly string[];
 }
@@ -228,7 +228,7 @@ function stateOf(findings: readonly ControlFinding[], owner: Control['owner']): 
 }
 
 /** Machines with identical findings share a line. */
-function grouped(findings: readonly PlacedFinding[]): readonly Evidence[] {
+function grouped(findings: readonly PlacedFinding[]): readonly ControlResult[] {
   const texts = [...new Set(findings.map(({ found }) => found))];
   return texts.map((found) => {
     const machines = findings.flatMap((each) => (each.found === found && each.machine ? [each.machine] : []));

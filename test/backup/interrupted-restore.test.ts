@@ -1,10 +1,12 @@
 // A restore and a quorum recovery are killed half-way, and finished with the command that `diagnose` prints.
+
 import { basename } from 'node:path';
 import { expect, it } from 'vitest';
 import type { SaveReport } from '../../src/backup/save-backup.ts';
+import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import { useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, onMachine, quorate } from '../support/cli.ts';
-import { expectMustListAgain, killAfter, untilSituation } from '../support/faults/recover.ts';
+import { expectMustListAgain, killAfter, removeLocks, untilSituation } from '../support/faults/recover.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { until } from '../support/wait.ts';
 
@@ -86,7 +88,9 @@ it('a quorum recovery keeps damaged data, makes clients list again, and does not
   const { command } = await untilSituation('quorum-lost-for-good', 'cp2 and cp3 is damaged');
   const recover = [...command.split(' ').slice(1), ...CONFIRM];
   await killAfter("Raise etcd's revision", recover);
-  expect.soft(await untilSituation('quorum-recovery-unfinished')).toMatchObject({ command });
+  await removeLocks();
+  const { situations } = JSON.parse((await attempt('diagnose', '-o', 'json')).stdout) as Diagnosis;
+  expect.soft(situations[0]).toMatchObject({ id: 'quorum-recovery-unfinished', command });
   await expectRefused('QUORUM_RECOVERY_UNFINISHED', command, 'up', '--yes');
   const { exitCode, stderr } = await attempt(...recover, '-o', 'plain');
   expect(exitCode, stderr).toBe(0);

@@ -100,6 +100,7 @@ const CLUSTERS = {
   // Its pod network and its volumes come from the add-ons under test.
   helm: ['10.158.0', { ...ALONE, cni: 'none' }, NO_APPLICATIONS],
   'host-files': ['10.174.0', SMALL, NO_APPLICATIONS],
+  interrupted: ['10.88.96', { controlPlanes: 1, kubernetesVersion: PREVIOUS_PATCH }, { services: { addresses: [] } }],
   jobs: [
     '10.166.0',
     { controlPlanes: 1 },

@@ -68,7 +68,7 @@ export function progressOf(served: Served, object: StoredObject): Progress | und
 }
 
 /** Pure. */
-export function judge({ served, object }: PlannedObject, present: StoredObject | undefined): Readiness {
+export function readinessOf({ served, object }: PlannedObject, present: StoredObject | undefined): Readiness {
   const { namespace, name } = object.metadata;
   const about = { kind: object.kind, namespace, name };
   const unreported = single(false, present ? 'its status does not say so' : 'it was deleted again');
@@ -101,11 +101,15 @@ async function causeOf(kube: KubeClient, object: StoredObject): Promise<string |
 async function explained(kube: KubeClient, one: PlannedObject): Promise<Readiness> {
   try {
     const present = await readPresent(kube, one);
-    const verdict = judge(one, present);
+    const verdict = readinessOf(one, present);
     const cause = present && verdict.state !== 'ready' ? await causeOf(kube, present) : undefined;
     return cause === undefined ? verdict : { ...verdict, reason: `${verdict.reason}: ${oneLine(cause)}` };
   } catch (error) {
-    return { ...judge(one, undefined), state: 'not-ready', reason: `it could not be read: ${refusalOf(one, error)}` };
+    return {
+      ...readinessOf(one, undefined),
+      state: 'not-ready',
+      reason: `it could not be read: ${refusalOf(one, error)}`,
+    };
   }
 }
 
@@ -122,7 +126,7 @@ export async function awaitReadiness(
   );
   if (watched.length === 0) return [];
   await waitFor(ctx, { condition: 'the restored workloads are ready', deadlineMs, intervalMs: 2000 }, async () => {
-    const verdicts = await mapLimit(watched, 4, async (one) => judge(one, await readPresent(kube, one)));
+    const verdicts = await mapLimit(watched, 4, async (one) => readinessOf(one, await readPresent(kube, one)));
     const late = verdicts.filter(({ state }) => state === 'not-ready').map((one) => titleOf({ ...one, metadata: one }));
     return late.length === 0 || `not yet ${listOf(late, 'and', 3)}`;
   }).catch((error: unknown) => {

@@ -3,7 +3,7 @@
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { minorVersionNumber } from '../../backup-archive/format.ts';
 import { checkBucketAfterRestore } from '../../change/backups/check-backups.ts';
-import type { ChangePlan } from '../../change/engine/change-cluster.ts';
+import type { ChangePlan } from '../../change/plan/change-plan.ts';
 import { rejoinAdvice, replacedFilesDir } from '../../change/recovery/fence-kubeadm.ts';
 import { recordEnd, recordStage } from '../../change/recovery/rewind/progress.ts';
 import { markMachines } from '../../change/up/adopt-machines.ts';

@@ -1,6 +1,6 @@
 // A restore's part in keeping revoked access revoked (src/change/recovery/rewind/revocations.ts).
 
-import type { ChangePlan } from '../../change/engine/change-cluster.ts';
+import type { ChangePlan } from '../../change/plan/change-plan.ts';
 import { keepingRevocations } from '../../change/recovery/rewind/revocations.ts';
 import { END_TOKENS_COMMAND } from '../../cluster/kube/access/access.ts';
 import type { Observation } from '../../cluster/observed.ts';

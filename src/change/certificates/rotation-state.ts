@@ -7,6 +7,7 @@ import {
   mostAdvancedState,
   ROTATION_DIR,
   ROTATION_STATE_PATH,
+  ROTATION_VERBS,
   type RotationKind,
   type RotationState,
   rotatedPaths,
@@ -15,12 +16,6 @@ import {
 } from '../../pki/rotation.ts';
 import { machinesWithSharedPki, sharedPathsOf } from '../../pki/shared.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-
-export const ROTATION_COMMANDS: Readonly<Record<RotationKind, string>> = {
-  authorities: 'quorate certs rotate-ca',
-  'service-account': 'quorate certs rotate-sa-key',
-  encryption: 'quorate certs rotate-encryption-key',
-};
 
 interface FoundRotation {
   readonly state: RotationState;
@@ -66,7 +61,7 @@ export function isRotationFileNeeded(held: readonly string[], path: string): boo
 
 export function unfinishedRotationError({ kind, stage }: RotationState, detail: string): QuorateError {
   return new QuorateError('ROTATION_UNFINISHED', `a rotation was interrupted in stage "${stage}": ${detail}`, {
-    hint: `resume it: ${ROTATION_COMMANDS[kind]}`,
+    hint: `resume it: quorate ${ROTATION_VERBS[kind]}`,
     data: { kind, stage },
   });
 }

@@ -25,8 +25,8 @@ export function servingCertificateSteps(spec: ClusterSpec, observed: Observation
     const days = daysLeftByPath(seen.facts.certificates, observed.takenAtMs);
     return (days.find(({ path }) => path === KUBELET_SERVER_LINK.path)?.days ?? -1) < 0;
   });
-  const judge = controlPlanes(spec).find(({ name }) => observed.machines[name]?.state !== 'unreachable');
-  if (waiting.length === 0 || judge === undefined) return [];
+  const approver = controlPlanes(spec).find(({ name }) => observed.machines[name]?.state !== 'unreachable');
+  if (waiting.length === 0 || approver === undefined) return [];
   return [
     {
       id: 'serving-certificates',
@@ -34,7 +34,7 @@ export function servingCertificateSteps(spec: ClusterSpec, observed: Observation
       title: `approve the kubelets' serving certificates (${waiting.map(({ name }) => name).join(', ')})`,
       why: 'Kubernetes does not approve these requests automatically',
       isImplied: 'follow-up',
-      run: (ctx, tools) => approveAll(ctx, tools, judge, waiting),
+      run: (ctx, tools) => approveAll(ctx, tools, approver, waiting),
     },
   ];
 }
@@ -42,7 +42,7 @@ export function servingCertificateSteps(spec: ClusterSpec, observed: Observation
 async function approveAll(
   ctx: Context,
   tools: Toolbox,
-  judge: MachineSpec,
+  approver: MachineSpec,
   waiting: readonly MachineSpec[],
 ): Promise<void> {
   const condition = 'every kubelet has its serving certificate';
@@ -54,7 +54,7 @@ async function approveAll(
     const kube = await tools.startingKube(ctx);
     const requests = await readServingRequests(kube);
     const refusal = requests.some(isOpen)
-      ? await approveOpen(ctx, tools.fleet.machine(judge.name), kube, requests)
+      ? await approveOpen(ctx, tools.fleet.machine(approver.name), kube, requests)
       : '';
     const signed = requests.filter(({ status }) => status?.certificate !== undefined);
     const nodes = signed.map(({ spec }) => spec.username?.replace('system:node:', ''));

@@ -2,13 +2,9 @@
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import { firstLine } from '../../core/text.ts';
-import { type ApplyResult, stepKey } from './apply.ts';
+import { stepKey } from './apply.ts';
+import type { Pass } from './pass.ts';
 import type { PlanReport } from './plan.ts';
-
-/** One confirmed plan, and what came of it. */
-export interface Pass extends ApplyResult {
-  readonly agreed: PlanReport;
-}
 
 export interface NotRun {
   readonly phase: string;

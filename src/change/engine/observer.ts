@@ -68,6 +68,12 @@ export class Observer {
     });
   }
 
+  /** Throws like `require`. */
+  async awaitApi(ctx: Context): Promise<void> {
+    await this.refresh(ctx, 'all');
+    await this.require(ctx, (observed) => whyUnread(observed, 'api'));
+  }
+
   /** Gives an API server that has just been started time to answer. */
   async awaitStart(ctx: Context): Promise<void> {
     const why: WhyUnread = (observed) => whyUnread(observed, 'api');

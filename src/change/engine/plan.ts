@@ -14,12 +14,14 @@ import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
 import type { OpenCluster } from '../open/open-cluster.ts';
 import { specInCluster } from '../open/upgrade-stage.ts';
 import type { AffectedVolume } from '../plan/affected-volumes.ts';
+import type { ChangePlan } from '../plan/change-plan.ts';
 import { type Irreversible, withoutAction } from '../plan/irreversible.ts';
 import { type ChangeMode, rulesOf } from '../plan/modes.ts';
-import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../plan/step.ts';
+import { isPhaseDue, type Phase, type Step, withObserved } from '../plan/step.ts';
 import type { Disruption } from '../plan/toolbox.ts';
 import { incompletePlan } from '../plan/warnings.ts';
-import { refuseImpossibleChanges } from './guards/guard.ts';
+import { checkGuards } from './guards/guard.ts';
+import { unplanned } from './unplanned.ts';
 
 /** A phase that has something to do. */
 export interface PlannedPhase {
@@ -31,14 +33,14 @@ interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'int
   readonly declared?: readonly Irreversible[];
 }
 
-/** Pure. Throws the errors of refuseImpossibleChanges, and of phases that must not touch a machine. */
+/** Pure. Throws the errors of the guards, and of phases that must not touch a machine. */
 export function makePlan(
   wanted: ClusterSpec,
   observed: Observation,
   phases: readonly Phase[],
-  earlier: readonly Phase[] = [],
+  { earlier = [], mode = 'normal' }: { readonly earlier?: readonly Phase[]; readonly mode?: ChangeMode } = {},
 ): PlannedPhase[] {
-  refuseImpossibleChanges(wanted, observed, [...earlier, ...phases]);
+  checkGuards('planning', { spec: wanted, observed, phases: [...earlier, ...phases], mode });
   const spec = specInCluster(wanted, observed);
   const isNew = clusterView(spec, observed).life === 'new';
   const planned: PlannedPhase[] = [];
@@ -52,17 +54,15 @@ export function makePlan(
   return planned;
 }
 
-/** The phases that makePlan has to omit, and why. */
-export function unplanned(
+export function planOf(
   spec: ClusterSpec,
   observed: Observation,
-  phases: readonly Phase[],
-): readonly { readonly phase: Phase; readonly why: string }[] {
-  const isNew = clusterView(spec, observed).life === 'new';
-  return phases.flatMap((phase) => {
-    const why = isPhaseDue(phase, spec, isNew) ? whyUnplanned(phase, observed) : undefined;
-    return why === undefined ? [] : { phase, why };
-  });
+  { phases, expected, rest = [], mode }: ChangePlan,
+): readonly PlannedPhase[] {
+  return [
+    ...makePlan(spec, observed, phases, { mode }),
+    ...makePlan(spec, expected?.(observed) ?? observed, rest, { earlier: phases, mode }),
+  ];
 }
 
 /** How many steps are explained in parallel. */
@@ -190,20 +190,10 @@ export function planReport(spec: ClusterSpec, observed: Observation, planned: re
   };
 }
 
-export interface PlanOutline<T = unknown> {
-  readonly phases: readonly Phase<T>[];
-  /** Phases that follow, usually PHASES. */
-  readonly rest?: readonly Phase[];
-  /** Default: `normal`. */
-  readonly mode?: ChangeMode;
-  /** What the caller plans afterwards. */
-  readonly incomplete?: string;
-}
-
 /** `explained`: from explainPlan. */
 export function describePlan(
   { fleet, observed }: OpenCluster,
-  plan: PlanOutline,
+  plan: ChangePlan,
   explained: readonly PlannedPhase[],
 ): PlanReport {
   const report = planReport(fleet.spec, observed, explained);

@@ -30,7 +30,6 @@ import { isCurrent, recordedEndpoint } from '../endpoint/addresses.ts';
 import { refuseObstacles } from '../endpoint/balancer.ts';
 import { clearPending, markPending } from '../endpoint/marks.ts';
 import { restartKubeProxy } from '../endpoint/objects.ts';
-import { refuseUnfinishedRecovery } from '../engine/guards/guard.ts';
 import { diffFileGroup } from '../files/managed-files.ts';
 import { componentSteps, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { balancerSteps } from '../load-balancers/load-balancers.ts';
@@ -61,7 +60,6 @@ function phase(id: string, title: string, stepsOf: (scene: Scene) => readonly St
   const plan: RepairPhase['plan'] = (spec, observed) => {
     const move = findMove(spec, observed);
     if (move === undefined) return [];
-    refuseUnfinishedRecovery(observed);
     refusePkiConflicts(spec, observed);
     return stepsOf({ spec, observed, move });
   };

@@ -65,18 +65,18 @@ export async function openCluster(
   options: OpenOptions = {},
   inspections: ObserveOptions['inspections'] = {},
 ): Promise<OpenCluster> {
-  const look = async (wanted: ClusterSpec, leaving: readonly MachineSpec[] = []): Promise<OpenCluster> => {
+  const open = async (wanted: ClusterSpec, leaving: readonly MachineSpec[] = []): Promise<OpenCluster> => {
     const fleet = openFleet(ctx, wanted, { ...options, leaving });
     return { fleet, observed: await observeWithRetries(ctx, fleet, inspections, options.nextBoot) };
   };
-  const first = await look(spec, options.leaving);
+  const first = await open(spec, options.leaving);
   const leaving = leavingMachines(spec, first.observed);
-  const { fleet, observed } = leaving.length === 0 ? first : await look(specInCluster(spec, first.observed), leaving);
+  const { fleet, observed } = leaving.length === 0 ? first : await open(specInCluster(spec, first.observed), leaving);
   const kept = await withObservedValues(ctx, fleet, observed);
   const wanted = options.takesNewDefaults ? withDueDefaults(ctx, kept, observed) : kept;
   const found = specInCluster(wanted, observed);
   // What is observed depends on these values.
-  if (wanted !== fleet.spec) return look(found, leaving);
+  if (wanted !== fleet.spec) return open(found, leaving);
   return found === fleet.spec
     ? { fleet, observed }
     : { fleet: openFleet(ctx, found, { ...options, leaving }), observed };

@@ -91,7 +91,7 @@ export function unconfirmedError(
     ...dataAdvice(effects),
   ];
   const lines = [...effects.map(({ text }) => text), ...describeUnused(effects, unused)].map((text) => `\n  ${text}`);
-  const message = `this cannot be taken back, and --yes is no evidence:${lines.join('')}`;
+  const message = `this cannot be taken back, and --yes does not confirm it:${lines.join('')}`;
   return new QuorateError('CONFIRMATION_NEEDED', message, {
     hint: first.join(', and '),
     data: { confirm, ...(unused.length > 0 && { unused }), irreversible: effects.map(withoutAction) },

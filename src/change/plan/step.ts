@@ -81,8 +81,10 @@ export type ApiPhase<T = unknown> = PhaseOf<T, Observed> & { readonly needs: 'ap
 interface PhaseOf<T, O> {
   readonly id: string;
   readonly title: string;
-  /** It can bring back an API that is down, so earlier phases that need the API leave it the first turn. */
+  /** It can bring back an API that is down (engine/repair-api.ts). */
   readonly startsApi?: true;
+  /** It writes whole configurations, with the version, pod network and endpoint of cluster.yaml, as `up` does. */
+  readonly writesConfiguration?: true;
   /** Its steps may issue certificates, which begin at this host's time. */
   readonly issuesCertificates?: true;
   /** Its steps are long and disrupt nothing, so they wait while this host reaches no machine. */
@@ -114,9 +116,13 @@ interface PhaseOf<T, O> {
   readonly plan: (spec: ClusterSpec, observed: O, results?: readonly unknown[]) => readonly Step<T>[];
 }
 
+export function needsApi<T>(phase: Phase<T>): phase is ApiPhase<T> {
+  return phase.needs === 'api' || phase.needs === 'cluster';
+}
+
 /** Why the phase cannot be planned from this observation. */
-export function whyUnplanned({ needs, lacks }: Phase, observed: Observation): string | undefined {
-  return (needs === 'api' || needs === 'cluster' ? whyUnread(observed, needs) : undefined) ?? lacks?.(observed);
+export function whyUnplanned(phase: Phase, observed: Observation): string | undefined {
+  return (needsApi(phase) ? whyUnread(observed, phase.needs) : undefined) ?? phase.lacks?.(observed);
 }
 
 /** The phase with the observation that it accepts. Undefined: see whyUnplanned. */
@@ -130,7 +136,7 @@ export function withObserved<T>(phase: Phase<T>, observed: Observation): ReadyPh
     precheck: async (ctx, tools) => precheck?.(ctx, tools, seen),
   });
   if (whyUnplanned(phase, observed) !== undefined) return undefined;
-  if (phase.needs === undefined || phase.needs === 'best-effort') return bind(phase, observed);
+  if (!needsApi(phase)) return bind(phase, observed);
   return hasReadApi(observed) ? bind(phase, observed) : undefined;
 }
 

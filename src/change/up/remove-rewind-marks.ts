@@ -1,4 +1,4 @@
-import { refuseUnfinishedRewind } from '../../cluster/view/unfinished-rewind.ts';
+import { blockingRewind } from '../../cluster/view/unfinished-rewind.ts';
 import { REWIND_MARK_PATH } from '../../node/paths.ts';
 import type { Phase } from '../plan/step.ts';
 import { removeMarkSteps } from '../records/rewind-marks.ts';
@@ -7,8 +7,6 @@ import { removeMarkSteps } from '../records/rewind-marks.ts';
 export const removeRewindMarks: Phase = {
   id: 'remove-rewind-marks',
   title: 'Remove the marks of a restore or recovery',
-  plan: (_spec, observed) => {
-    refuseUnfinishedRewind(observed);
-    return removeMarkSteps(observed, `${REWIND_MARK_PATH} is no longer needed`);
-  },
+  plan: (_spec, observed) =>
+    blockingRewind(observed) ? [] : removeMarkSteps(observed, `${REWIND_MARK_PATH} is no longer needed`),
 };

@@ -19,6 +19,7 @@ export const rollControlPlanes: Phase = {
   needs: 'best-effort',
   needsRunningCluster: true,
   startsApi: true,
+  writesConfiguration: true,
   plan: (spec, observed) => {
     const changes = (['etcd', 'control-plane'] as const).flatMap((role) => rollSteps(spec, observed, ownBackend, role));
     const needsBackup = changes.length > 0 && !isStalled(spec, observed);

@@ -18,6 +18,7 @@ export const startControlPlane: RepairPhase = {
   title: 'Start the control plane',
   needs: 'best-effort',
   startsApi: true,
+  writesConfiguration: true,
   plan: (spec, observed) => {
     refuseUnknown(spec, observed);
     refuseLostMembers(spec, observed);

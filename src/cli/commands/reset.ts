@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
 import { rebalanceWorkloads } from '../../change/applications/rebalance-workloads.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/engine/change-cluster.ts';
-import { refuseForeignMachines } from '../../change/engine/guards/guard.ts';
+import { refuseForeignMachines } from '../../change/engine/guards/hosts.ts';
 import { machineNamed, openCluster } from '../../change/open/open-cluster.ts';
 import { retirePhase } from '../../change/up/retire-machine.ts';
 import { wipeForeign } from '../../change/up/wipe-foreign.ts';

@@ -4,7 +4,7 @@ import { findKeyCopies, rescueKeyCopies } from '../../backup-archive/key-copies.
 import { listCopies, removeCopies } from '../../backup-archive/on-this-host.ts';
 import { listArchives, ownArchives } from '../../backup-archive/store.ts';
 import { changeCluster } from '../../change/engine/change-cluster.ts';
-import { refuseForeignMachines } from '../../change/engine/guards/guard.ts';
+import { refuseForeignMachines } from '../../change/engine/guards/hosts.ts';
 import { type FleetOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { ownBackend } from '../../change/own/backend.ts';
 import { wipeMachine } from '../../change/own/wipe-machine.ts';

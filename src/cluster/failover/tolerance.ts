@@ -32,7 +32,7 @@ export function toleranceOf(spec: ClusterSpec, observed: Observation): Tolerance
   const names = [
     ...new Set([...voters, ...apiServers, ...balancers].map(({ name }) => name).concat(endpointMachine)),
   ].sort();
-  const judge = (blocked: readonly ProbedPath[]): Pick<Tolerance, 'survives' | 'risks'> => {
+  const toleranceWithout = (blocked: readonly ProbedPath[]): Pick<Tolerance, 'survives' | 'risks'> => {
     for (let size = 0; size <= byVotes; size++) {
       const risks = subsets(names, size).flatMap((machines) => {
         const outage = outageAfter(topology, blocked, { machines });
@@ -44,8 +44,8 @@ export function toleranceOf(spec: ClusterSpec, observed: Observation): Tolerance
     }
     return { survives: byVotes, risks: [] };
   };
-  const found = judge(paths.filter(({ state }) => state === 'blocked'));
-  return { ...found, verified: paths.length === 0 || judge(paths).survives === found.survives, paths };
+  const found = toleranceWithout(paths.filter(({ state }) => state === 'blocked'));
+  return { ...found, verified: paths.length === 0 || toleranceWithout(paths).survives === found.survives, paths };
 }
 
 function subsets(names: readonly string[], size: number): readonly (readonly string[])[] {

@@ -67,7 +67,7 @@ export interface Finding extends Partial<NextStep> {
 
   // What it has to do with runs.
 
-  /** A run in progress looks the same. */
+  /** It is an unfinished operation, or stands for one. A run in progress has the same marks, and then hides it. */
   readonly isOfRun?: true;
   /** A service is stopped, and has not failed. A run that was interrupted leaves that too. */
   readonly isStopped?: true;
@@ -92,6 +92,7 @@ export interface Situation extends Omit<Finding, keyof NextStep>, NextStep {
 export type SituationId =
   | 'restore-unfinished'
   | 'quorum-recovery-unfinished'
+  | 'run-interrupted'
   | 'etcd-split'
   | 'no-cluster'
   | 'all-control-planes-lost'
@@ -173,8 +174,7 @@ export type NoteId =
   | 'not-in-file'
   | 'stray-manifest'
   | 'reboot-required'
-  | 'reboot-unfinished'
-  | 'run-interrupted'
+  | 'rotation-paused'
   | 'fence-check-failed'
   | 'node-down'
   | 'pods-await-fence'

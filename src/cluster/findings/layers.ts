@@ -2,7 +2,7 @@
 
 /** The lowest first. src/diagnosis/situations.ts applies this order. */
 const LAYERS = [
-  // A command that has not finished. It is always reported first.
+  // The faults that a killed drill has left. They are always reported first.
   'operation',
   // No other advice is safe beside it, so it hides all higher layers. Example: etcd has split.
   'cluster',

@@ -13,7 +13,6 @@ import { repairWithUp } from '../advice/next-step.ts';
 import { type Check, type Condition, ok, requireAllMachines } from '../findings/condition.ts';
 import { type Finding, failing, type Situation, type SituationRule } from '../findings/finding.ts';
 import { machinesOf } from '../findings/where.ts';
-import { CORDON_MARK } from '../nodes/cordon.ts';
 import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
 import { describeLabelTaintDrift, labelTaintDrift } from '../nodes/nodes.ts';
 import type { Observation } from '../observed.ts';
@@ -96,7 +95,6 @@ export const drift: SituationRule = (spec, observed) => {
     const node = findByName(kube.nodes, name);
     return role === 'control-plane' && !takesWorkloads && node?.taints.length === 0;
   });
-  const cordoned = kube.nodes.filter(({ cordonedFor }) => cordonedFor === CORDON_MARK).map(({ name }) => name);
   const idle = idleUnits(spec, observed);
   const kinds: readonly DriftKind[] = [
     {
@@ -126,13 +124,6 @@ export const drift: SituationRule = (spec, observed) => {
       title: 'nodes joined by hand',
       found: newManualNodes(spec, observed),
       does: 'opens the firewalls of all machines for them, and gives them the pod network and serving certificates',
-    },
-    {
-      title: 'a change was interrupted',
-      where: cordoned,
-      isOfRun: true,
-      found: cordoned.map((name) => `${name} is still cordoned`),
-      does: 'resumes the change and uncordons the node',
     },
   ];
   return driftOf(spec, observed, kinds);

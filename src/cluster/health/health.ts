@@ -5,7 +5,7 @@ import { listedAddonsRun } from '../addons/charts/condition.ts';
 import { meshNotes } from '../cilium/mesh/notes.ts';
 import { type Check, type Condition, runChecks } from '../findings/condition.ts';
 import { CONDITION_IDS } from '../findings/needs.ts';
-import { interruptedRunNotes, notesDuringRun } from '../findings/run-notes.ts';
+import { notesDuringRun } from '../findings/run-notes.ts';
 import { bySeverity, type Note, notesIn } from '../findings/views.ts';
 import type { Observation } from '../observed.ts';
 import { openVolumeNotes } from '../volumes/open-directories.ts';
@@ -26,7 +26,6 @@ import { endpointRecordsMatch, nodeBalancersWork } from './endpoint/node-balance
 import { floatingMachines, ownersBalancerRuns } from './endpoint/owners-endpoint.ts';
 import { etcdMembers } from './etcd/members.ts';
 import { etcdLeader, etcdQuorum, noSplitBrain } from './etcd/quorum.ts';
-import { rewindsFinished } from './etcd/rewinds.ts';
 import { disksTakeWrites, slowDisks } from './hardware/disks.ts';
 import { faultyLinks } from './hardware/links.ts';
 import { lostCredentials } from './layers/credentials.ts';
@@ -52,9 +51,11 @@ import { podsReachable } from './network/paths.ts';
 import { policiesEnforced } from './network/policies.ts';
 import { servicesUsable } from './network/service-access.ts';
 import { objectsPresent } from './objects.ts';
+import { operationsFinished } from './unfinished/check.ts';
 
 /** Independent faults are printed in this order. Of two faults in one layer of a machine, the earlier is the cause. */
 export const CHECKS: readonly (Check | Condition)[] = [
+  operationsFinished,
   { find: floatingMachines },
   etcdQuorum,
   noSplitBrain,
@@ -100,8 +101,6 @@ export const CHECKS: readonly (Check | Condition)[] = [
   ...ADDON_CONDITIONS,
   listedAddonsRun,
   backupsRecent,
-  rewindsFinished,
-  { find: (_spec, observed) => interruptedRunNotes(observed) },
   { find: (spec, observed) => diagnosisFor(spec).healthNotes(spec, observed) },
   versionsAsRecorded,
   { find: maintenanceNotes },

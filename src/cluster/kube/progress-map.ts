@@ -10,15 +10,23 @@ import { mergePatch } from './resources.ts';
 export const AWAITED_MAP = 'quorate-awaited';
 /** Which workloads were spread. change/applications/spread-record.ts has its entries. */
 export const SPREAD_MAP = 'quorate-spread';
+/** How far `machine reboot` has come. nodes/reboot-progress.ts has its entries. */
+export const REBOOT_MAP = 'quorate-reboot';
+/** The moves of volumes that have begun. volumes/move-progress.ts has its entries. */
+export const MOVES_MAP = 'quorate-volume-moves';
 
 /** An older entry is of a run that was given up, or came back with a restored backup. */
 const RESUMABLE_MS = 7 * 24 * 3_600_000;
 const CONFLICT = 409;
 
+type ConfigMapData = Readonly<Record<string, string>> | undefined;
+
 /** All methods throw API_UNREACHABLE, KUBE_FAILED. */
 export interface ProgressMap<T extends { readonly at: string }> {
   /** By machine. Also throws RECORD_UNREADABLE. */
   read(kube: KubeClient): Promise<ReadonlyMap<string, T>>;
+  /** The entries in the ConfigMap's data, without those that cannot be read. Throws nothing. */
+  readable(data: ConfigMapData): Readonly<Record<string, T>>;
   write(kube: KubeClient, entries: Readonly<Record<string, Omit<T, 'at'>>>): Promise<void>;
   /** Deletes the ConfigMap with its last entry. */
   remove(kube: KubeClient, machine: string): Promise<void>;
@@ -48,18 +56,15 @@ export function progressMap<T extends { readonly at: string }>(
   const patch = (kube: KubeClient, data: object) =>
     unlessMissing(kube.patch(`record ${what}`, 'ConfigMap', place, mergePatch({ data })));
   const unlessRaced = (error: unknown) => (httpStatus(error) === CONFLICT ? undefined : Promise.reject(error));
+  const parse = (data: ConfigMapData, isStrict: boolean) =>
+    Object.entries(data ?? {}).flatMap(([machine, text]) => {
+      const entry = schema.safeParse(parseJson(text)).data;
+      if (entry === undefined && isStrict) throw unreadableEntry(name, machine);
+      return entry === undefined || Date.parse(entry.at) < Date.now() - maxAgeMs ? [] : [[machine, entry] as const];
+    });
   return {
-    read: async (kube) => {
-      const found = await unlessMissing(kube.get('ConfigMap', place));
-      const oldestMs = Date.now() - maxAgeMs;
-      return new Map(
-        Object.entries(found?.data ?? {}).flatMap(([machine, text]) => {
-          const { data } = schema.safeParse(parseJson(text));
-          if (data === undefined) throw unreadableEntry(name, machine);
-          return Date.parse(data.at) < oldestMs ? [] : [[machine, data] as const];
-        }),
-      );
-    },
+    read: async (kube) => new Map(parse((await unlessMissing(kube.get('ConfigMap', place)))?.data, true)),
+    readable: (data) => Object.fromEntries(parse(data, false)),
     write: async (kube, entries) => {
       const at = new Date().toISOString();
       const data = Object.fromEntries(

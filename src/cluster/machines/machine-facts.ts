@@ -303,6 +303,7 @@ function parseUnits(lines: readonly string[], nowMs: number): Record<string, Uni
     units[values.Id] = {
       active: values.ActiveState === 'active',
       enabled: values.UnitFileState === 'enabled',
+      ...(values.UnitFileState === 'disabled' && { isDisabled: true }),
       activeSinceMs: parseTimestamp(values[readingTime(values)]),
       state: values.ActiveState ?? 'unknown',
       ...startOf(values, nowMs),

@@ -44,6 +44,7 @@ import type { Observation, ObservedMachine } from '../observed.ts';
 import type { ObservedApiServer } from '../observed-kube.ts';
 import { clusterView } from '../view/view.ts';
 import { configuredPaths, readOpenDirectories } from '../volumes/open-directories.ts';
+import { readLeftFaults } from './drill-faults.ts';
 import { withMachineNames } from './lease-holders.ts';
 import { type EtcdOptions, observeEtcd } from './observe-etcd.ts';
 import { type ReadAhead, readApi } from './read-ahead.ts';
@@ -93,7 +94,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     observeAlertmanagerFile(monitoring.alertmanagerConfig),
   ]);
   const mesh = meshOf(fleet.spec);
-  const run = await observeRun(fleet, machines);
+  const [run, drillFaults] = await Promise.all([observeRun(fleet, machines), readLeftFaults(fleet.spec.name)]);
   const base = {
     takenAtMs: takenAtMs + clocksOf({ machines }).offsetMs,
     machines,
@@ -111,6 +112,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     ...(await observeBgpPassword(ctx, fleet.spec)),
     vipHolders: vipHolders(fleet, machines),
     ...(run && { run }),
+    ...(drillFaults.length > 0 && { drillFaults }),
   };
   const observed = { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
   const addons = (isPresent(observed.kube) && observedAddons(observed.kube)) || [];

@@ -14,11 +14,13 @@ import type { KubernetesObject, V1Node, V1Pod } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { componentOfLease, machineOfHolder } from '../kube/elections.ts';
 import type { ObjectOf } from '../kube/kinds.ts';
-import { AWAITED_MAP, SPREAD_MAP } from '../kube/progress-map.ts';
+import { AWAITED_MAP, MOVES_MAP, REBOOT_MAP, SPREAD_MAP } from '../kube/progress-map.ts';
 import { hasEnforcer } from '../network/unenforced-policies.ts';
 import { CORDONED_BY_ANNOTATION } from '../nodes/cordon.ts';
-import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from '../observed-kube.ts';
+import { REBOOTS } from '../nodes/reboot-progress.ts';
+import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod, RunProgress } from '../observed-kube.ts';
 import { isMirrorPod, isReady, unreadySinceMs } from '../pods/pods.ts';
+import { MOVES } from '../volumes/move-progress.ts';
 
 const ROLE_PREFIX = 'node-role.kubernetes.io/';
 
@@ -32,15 +34,14 @@ export function observedAddons({ addons }: ObservedKube): readonly KubernetesObj
 
 /** Reads everything of ObservedKube. Throws API_UNREACHABLE or KUBE_FAILED. */
 export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<ObservedKube> {
-  const [state, addons, config, recorded, apiUsers, awaited, spread, meshCertificates, isEnforced, hasEnded] =
+  const [state, addons, config, recorded, apiUsers, progress, meshCertificates, isEnforced, hasEnded] =
     await Promise.all([
       readKubeState(kube, spec),
       listAddons(kube),
       readConfigMap(kube, 'kubeadm-config'),
       readConfigMap(kube, RECORD_NAME),
       readApiUsers(kube),
-      readConfigMap(kube, AWAITED_MAP),
-      readConfigMap(kube, SPREAD_MAP),
+      readProgress(kube),
       spec && meshOf(spec) && readMeshCertificates(kube),
       spec && refusesNewPolicies(spec) && hasEnforcer(kube),
       spec?.networking.cni === 'cilium' && hasEndedOperatorPods(kube),
@@ -58,10 +59,22 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
     ...(isEnforced && { hasPolicyEnforcer: true }),
     ...(hasEnded && { hasEndedOperatorPods: true }),
     ...(apiUsers.length === 0 ? {} : { apiUsers }),
-    ...(awaited === undefined ? {} : { awaited: Object.keys(awaited) }),
-    ...(spread === undefined ? {} : { hasSpreadRecord: true }),
+    ...progress,
     ...(clusterConfiguration === undefined ? {} : { clusterConfiguration }),
     ...readRecord(recorded),
+  };
+}
+
+/** The ConfigMaps in which runs keep their progress. */
+async function readProgress(kube: KubeClient): Promise<RunProgress> {
+  const [awaited, spread, reboots, moves] = await Promise.all(
+    [AWAITED_MAP, SPREAD_MAP, REBOOT_MAP, MOVES_MAP].map((name) => readConfigMap(kube, name)),
+  );
+  return {
+    ...(awaited && { awaited: Object.keys(awaited) }),
+    ...(spread && { hasSpreadRecord: true }),
+    ...(reboots && { reboots: REBOOTS.readable(reboots) }),
+    ...(moves && { volumeMoves: Object.values(MOVES.readable(moves)) }),
   };
 }
 

@@ -69,9 +69,3 @@ export function blockingRewind(observed: Machines): RewindMark | undefined {
   const mark = unfinishedRewind(observed);
   return hasReached(mark, 'checks') ? undefined : mark;
 }
-
-/** Throws RESTORE_UNFINISHED, QUORUM_RECOVERY_UNFINISHED. */
-export function refuseUnfinishedRewind(observed: Machines): void {
-  const mark = blockingRewind(observed);
-  if (mark !== undefined) throw unfinishedError(mark);
-}

@@ -21,6 +21,11 @@ export function workDir(): string {
   return join(stateDir(), 'work');
 }
 
+/** Runs of drills, and the faults that they have not healed. */
+export const drillsDir = (): string => join(stateDir(), 'drills');
+
+export const clusterDrillsDir = (cluster: string): string => join(drillsDir(), cluster);
+
 /** Locks and process ids, which do not survive a reboot. */
 export function runtimeDir(env: NodeJS.ProcessEnv = process.env): string {
   if (env.QUORATE_RUNTIME_DIR) return env.QUORATE_RUNTIME_DIR;

@@ -1,74 +1,76 @@
-// A run that has begun with a machine leaves it half broken. The one next command is the one that finishes the run.
+// Places each unfinished operation among the other faults: its symptoms below it, and what would stop it above.
 
-import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
-import { repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
-import { broken, type Finding, type Situation } from '../../cluster/findings/finding.ts';
-import { commandToFinish } from '../../cluster/findings/run-notes.ts';
+import type { Finding, Situation } from '../../cluster/findings/finding.ts';
+import { isBelow } from '../../cluster/findings/layers.ts';
 import { hasJustStarted } from '../../cluster/findings/starting.ts';
+import { isSituation } from '../../cluster/findings/views.ts';
 import { machineOf, machinesOf } from '../../cluster/findings/where.ts';
-import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
+import { unfinishedFindings } from '../../cluster/health/unfinished/check.ts';
+import { commandToFinish } from '../../cluster/health/unfinished/lock.ts';
+import { rebootingMachines } from '../../cluster/health/unfinished/maintenance.ts';
 import type { Observation } from '../../cluster/observed.ts';
-import { interruptedRunOf, runOrigin, unfinishedWords } from '../../cluster/view/run.ts';
-import { clusterView } from '../../cluster/view/view.ts';
-import { abbreviateNames } from '../../core/text.ts';
-import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
+import { interruptedRunOf } from '../../cluster/view/run.ts';
+import { ifPresent } from '../../core/reading.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { fold } from '../fold.ts';
 
-/** `troubled`: machines with a finding that a run may have left. */
-function unfinishedRuns(
+export function withUnfinishedRuns(
   spec: ClusterSpec,
   observed: Observation,
-  reboots: RebootProgress,
-  troubled: readonly string[],
+  situations: readonly Situation[],
 ): readonly Situation[] {
-  const run = interruptedRunOf(observed);
-  const command = run && commandToFinish(run);
-  const isChange = command !== undefined && run?.hasPlan && run.verb !== 'machine reboot';
-  const names = spec.machines.map(({ name }) => name);
-  const rebooting = names.filter((name) => reboots.get(name)?.stage === 'started');
-  const changing = names.filter((name) => {
-    const { facts, node } = clusterView(spec, observed).machine(name);
-    const isMarked = [LAST_GOOD_MARK, HOLD_CONFLIST_PATH].some((path) => facts?.files[path] !== undefined);
-    const isLeft = isChange && run.machines.includes(name) && troubled.includes(name);
-    return isMarked || ((node?.cordonedFor === CORDON_MARK || isLeft) && !rebooting.includes(name));
-  });
-  const isRepair = rebooting.length === 1 && reboots.get(rebooting[0] ?? '')?.repair !== undefined;
-  const about = (what: string, machines: readonly string[]) => ({
-    id: 'changed-by-hand' as const,
-    isOfRun: true as const,
-    title: `${what} of ${abbreviateNames(machines)} ${unfinishedWords(observed)}`,
-    found: machines.map((name) => `${name} is still out of service`),
-    where: machines,
-    breaks: 'machines' as const,
-    covers: broken('dns-spread'),
-  });
-  const reboot = repairWith(
-    `quorate machine reboot ${rebooting.join(' ')}${isRepair ? ' --repair' : ''}`,
-    'continues where the run stopped',
-  );
-  const named = (machines: readonly string[], isReboot: boolean): Partial<Situation> => {
-    // Marks on other machines are those of an earlier run.
-    const isOwn = run?.hasPlan && machines.some((name) => run.machines.includes(name));
-    if (!isOwn || command === undefined || isReboot !== (run.verb === 'machine reboot')) return {};
-    const does = `continues where the run stopped; use the cluster.yaml that ${run.who} used`;
-    return {
-      title: `${run.command} was interrupted at ${abbreviateNames(machines)} (${runOrigin(run)})`,
-      command,
-      does,
-    };
-  };
-  const ofReboot = {
-    ...about(isRepair ? 'the repair' : 'the reboot', rebooting),
-    ...reboot,
-    ...named(rebooting, true),
-  };
-  const ofChange = { ...about('a change', changing), ...repairWithUp('resumes the change'), ...named(changing, false) };
-  return [...(rebooting.length > 0 ? [ofReboot] : []), ...(changing.length > 0 ? [ofChange] : [])];
+  // Each is put in front, so the first of the catalogue comes last.
+  return unfinishedFindings(spec, observed)
+    .filter(({ isOfRun }) => isOfRun)
+    .reduceRight((all, operation) => place(observed, operation, all), situations);
 }
 
-/** What a run leaves behind, or ends by itself. Any other finding on its machine would stop it again. */
-function isTrace(observed: Observation, situation: Situation): boolean {
+function place(observed: Observation, found: Finding, all: readonly Situation[]): readonly Situation[] {
+  const symptoms = all.filter((one) => isSymptom(observed, found, one));
+  const operation = symptoms.length > 0 ? asFault(observed, found) : found;
+  if (!isSituation(operation)) return all;
+  const others = all.filter((one) => !symptoms.includes(one) && !one.isOfRun);
+  const obstacle = others.find((one) => machinesOf(one).some((name) => machinesOf(operation).includes(name)));
+  if (obstacle !== undefined) {
+    const finding = {
+      ...obstacle,
+      found: [...obstacle.found, `${operation.title}; after this fix, quorate diagnose says how to finish it`],
+      covers: [...(obstacle.covers ?? []), operation],
+    };
+    return fold(all, [{ finding, symptoms, replaces: [obstacle], precedes: (one) => symptoms.includes(one) }]);
+  }
+  const unsolved = symptoms.filter(({ kind }) => kind === 'inspect').flatMap((one) => one.found);
+  const lastError = symptoms.find((one) => one.lastError)?.lastError;
+  const finding = { ...operation, found: [...operation.found, ...unsolved], ...(lastError && { lastError }) };
+  // The command needs a quorum and its machines, so the repair of those goes first.
+  const lastNeeded = all.findLastIndex((one) => others.includes(one) && isBelow(one, 'runtime'));
+  return fold(all, [{ finding, symptoms, precedes: (one) => all.indexOf(one) > lastNeeded }]);
+}
+
+/** An operation that has stopped at a safe point is only a risk, unless something is broken on its machines. */
+function asFault(observed: Observation, operation: Finding): Finding {
+  const run = interruptedRunOf(observed);
+  if (operation.severity !== 'risk') return operation;
+  const isOwn = run?.machines.some((name) => machinesOf(operation).includes(name));
+  return { ...operation, severity: 'fault', command: (isOwn && run && commandToFinish(run)) || operation.command };
+}
+
+/** True for what the operation has left broken, and what its command repairs. */
+function isSymptom(observed: Observation, operation: Finding, one: Situation): boolean {
+  const [busy, machines] = [machinesOf(operation), machinesOf(one)];
+  if (one.id === 'run-interrupted' || !machines.every((name) => busy.includes(name))) return false;
+  if (machines.length > 0) return (isLeftByRun(observed, one) || isMove(operation, one)) && !isRepairDue(observed, one);
+  if (one.id === 'etcd-silent') return busy.length > 0 && operation.severity !== 'risk';
+  return (
+    isMove(operation, one) || (operation.severity !== 'risk' && (one.isOfRun || one.refusal === 'ROTATION_UNFINISHED'))
+  );
+}
+
+const isMove = (operation: Finding, { id, needsUp }: Situation): boolean =>
+  id === 'address-changed' && needsUp === true && operation.needsUp === true;
+
+/** What a run leaves on a machine, or ends by itself. Any other finding on that machine would stop it again. */
+function isLeftByRun(observed: Observation, situation: Situation): boolean {
   const { id, kind, needsUp, layer, remedy, isStopped } = situation;
   const machine = machineOf(situation) ?? '';
   const run = interruptedRunOf(observed);
@@ -79,39 +81,11 @@ function isTrace(observed: Observation, situation: Situation): boolean {
   return layer !== 'host' && layer !== 'machine' && (kind === 'inspect' || needsUp === true || remedy !== undefined);
 }
 
-export function withUnfinishedRuns(
-  spec: ClusterSpec,
-  observed: Observation,
-  reboots: RebootProgress,
-  situations: readonly Situation[],
-): readonly Situation[] {
-  const troubled = situations.filter((one) => isTrace(observed, one)).flatMap(machinesOf);
-  return unfinishedRuns(spec, observed, reboots, troubled).reduce((all, run) => {
-    const busy = machinesOf(run);
-    const isOwn = (one: Situation) =>
-      machinesOf(one).length === 0 ? one.id === 'etcd-silent' : machinesOf(one).every((name) => busy.includes(name));
-    const hasFailed = (one: Situation) => one.remedy === 'repair' && isRepairDue(reboots, one, observed);
-    const traces = all.filter((one) => isOwn(one) && isTrace(observed, one) && !hasFailed(one));
-    const obstacle = all.find((one) => !traces.includes(one) && machinesOf(one).some((name) => busy.includes(name)));
-    const unsolved = traces.filter(({ kind }) => kind === 'inspect');
-    const lastError = traces.find((one) => one.lastError)?.lastError;
-    const finding = obstacle
-      ? {
-          ...obstacle,
-          found: [...obstacle.found, `${run.title}; after this fix, quorate diagnose says how to finish it`],
-          covers: [...(obstacle.covers ?? []), run],
-        }
-      : { ...run, found: [...run.found, ...unsolved.flatMap(({ found }) => found)], ...(lastError && { lastError }) };
-    const precedes = (one: Situation) => traces.includes(one) || one.kind === 'inspect';
-    return fold(all, [{ finding, symptoms: traces, replaces: obstacle && [obstacle], precedes }]);
-  }, situations);
-}
-
 /** A plain reboot has happened, and has not helped. The repair finishes that run too. */
-function isRepairDue(reboots: RebootProgress, situation: Situation, observed: Observation): boolean {
+function isRepairDue(observed: Observation, situation: Situation): boolean {
   const machine = machineOf(situation) ?? '';
-  const entry = reboots.get(machine);
-  if (hasJustStarted(observed, machine)) return false;
+  const entry = ifPresent(observed.kube)?.reboots?.[machine];
+  if (situation.remedy !== 'repair' || hasJustStarted(observed, machine)) return false;
   return (
     entry?.stage === 'started' &&
     entry.repair === undefined &&
@@ -119,16 +93,16 @@ function isRepairDue(reboots: RebootProgress, situation: Situation, observed: Ob
   );
 }
 
-/** These notes would give a second command for a machine of an unfinished reboot. */
-export function withoutRebootNotes(reboots: RebootProgress, notes: readonly Finding[]): readonly Finding[] {
-  return notes.filter(
-    (one) =>
-      (one.id !== 'reboot-unfinished' && one.id !== 'node-down') ||
-      reboots.get(machineOf(one) ?? '')?.stage !== 'started',
+/** Drops the notes that repeat a situation, or that would give a second command for a machine that is rebooting. */
+export function withoutRepeatedRuns(
+  spec: ClusterSpec,
+  observed: Observation,
+  situations: readonly Situation[],
+  notes: readonly Finding[],
+): readonly Finding[] {
+  const rebooting = rebootingMachines(spec, observed);
+  const named = situations.flatMap((one) => [one, ...(one.covers ?? [])]).map(({ title }) => title);
+  return notes.filter((one) =>
+    one.id === 'node-down' ? !rebooting.includes(machineOf(one) ?? '') : !(one.isOfRun && named.includes(one.title)),
   );
-}
-
-/** A situation already says how to finish the run. */
-export function withoutRepeatedRun(situations: readonly Situation[], notes: readonly Finding[]): readonly Finding[] {
-  return situations.some(({ isOfRun }) => isOfRun) ? notes.filter(({ id }) => id !== 'run-interrupted') : notes;
 }

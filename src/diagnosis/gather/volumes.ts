@@ -3,11 +3,12 @@
 import { unreachableMachines } from '../../change/volumes/copies.ts';
 import { isLocalPathVolume, type Located, locateVolumes } from '../../change/volumes/locate.ts';
 import { missingVolumes } from '../../change/volumes/missing.ts';
-import { type Move, readMoves } from '../../change/volumes/move/record.ts';
+import { readMoves } from '../../change/volumes/move/record.ts';
 import { obstacleOf, olderCopyTexts, placeOf, RECOVER_COMMAND } from '../../change/volumes/newest.ts';
 import type { Situation } from '../../cluster/findings/finding.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observed.ts';
+import type { Move } from '../../cluster/volumes/move-progress.ts';
 import { type ClaimedVolume, claimsOf, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -92,6 +93,7 @@ function situationOfMove({ claim }: ClaimedVolume, { source, target }: Move): Si
       'if the command that moves it has ended, run it again to finish the move',
     ],
     fails: 'workloads',
+    isOfRun: true,
     command: `quorate node uncordon ${source}`,
     kind: 'repair',
     does: 'rolls the move back, or finishes it if its last copy is verified',

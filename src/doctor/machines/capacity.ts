@@ -40,7 +40,7 @@ type Wrong = Omit<MachineProblem, 'machine'>;
 export function eachHost(
   id: string,
   title: string,
-  judge: (seen: ReachableMachine, input: MachineCheckInput) => Wrong | undefined,
+  findProblem: (seen: ReachableMachine, input: MachineCheckInput) => Wrong | undefined,
 ): MachineCheck {
   return {
     id,
@@ -49,7 +49,7 @@ export function eachHost(
       reachableMachines(input)
         .filter(({ machine }) => !differsIn('checks', machine))
         .flatMap((seen) => {
-          const wrong = judge(seen, input);
+          const wrong = findProblem(seen, input);
           return wrong === undefined ? [] : [{ machine: seen.machine.name, ...wrong }];
         }),
   };

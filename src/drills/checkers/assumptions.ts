@@ -9,7 +9,7 @@ export function checkAssumptions(history: History): readonly CheckResult[] {
   return [checkRecording, checkProcesses, checkValues, checkClock, checkProbes].map((check) => check(history));
 }
 
-function judge(
+function resultOf(
   check: string,
   detail: string,
   problems: readonly Anomaly[],
@@ -36,7 +36,7 @@ function checkRecording({ operations, marks, truncated }: History): CheckResult 
       }),
   ];
   const detail = `${pluralize(operations.length, 'operation')}, recorded to the end`;
-  return judge('recording', detail, problems, { operations: operations.length });
+  return resultOf('recording', detail, problems, { operations: operations.length });
 }
 
 /** A client has one operation at a time, and none after one with an unclear result. */
@@ -53,7 +53,7 @@ function checkProcesses({ operations }: History): CheckResult {
     former.set(process, operation);
   }
   const detail = `${pluralize(former.size, 'client')}, one operation at a time each`;
-  return judge('processes', detail, problems, { processes: former.size });
+  return resultOf('processes', detail, problems, { processes: former.size });
 }
 
 /** No register gets the same value twice, including its initial value, so each read identifies its write. */
@@ -77,7 +77,7 @@ function checkValues({ header, operations }: History): CheckResult {
     if (before === undefined) writers.set(pair, line);
     else problems.push(problem(invoke, `${quoted(value)} was written to ${key} twice`, [before, line]));
   }
-  return judge('values', `${pluralize(writes, 'write')}, each with a unique value`, problems, { writes });
+  return resultOf('values', `${pluralize(writes, 'write')}, each with a unique value`, problems, { writes });
 }
 
 /** The limit for the median timer lag per second. Garbage collection and the kernel always cause some lag. */
@@ -123,5 +123,5 @@ function checkProbes(history: History): CheckResult {
   ];
   const count = header.series.length;
   const detail = `${pluralize(count, 'series', 'series')}, all working before the first fault`;
-  return judge('probes', detail, problems, { series: count });
+  return resultOf('probes', detail, problems, { series: count });
 }

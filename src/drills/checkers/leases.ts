@@ -46,7 +46,7 @@ export function checkLeases(history: History): CheckResult {
     .map((record): Seen => ({ ...leaseOf(record), record }));
   const leases = Map.groupBy(seen, ({ record }) => record.subject);
   const clocks = clocksOf(history);
-  const judged = [...leases.values()].map((ofLease) => judge(ofLease, history.header.originMs, clocks));
+  const judged = [...leases.values()].map((ofLease) => checkHandovers(ofLease, history.header.originMs, clocks));
   const sum = (of: (judged: Judged) => number) => judged.reduce((total, one) => total + of(one), 0);
   const anomalies = judged.flatMap((one) => one.anomalies);
   const [handovers, untold] = [sum((one) => one.handovers), sum((one) => one.untold)];
@@ -68,7 +68,7 @@ export function checkLeases(history: History): CheckResult {
   });
 }
 
-function judge(seen: readonly Seen[], originMs: number, clocks: Clocks): Judged {
+function checkHandovers(seen: readonly Seen[], originMs: number, clocks: Clocks): Judged {
   const anomalies: Anomaly[] = [];
   let handovers = 0;
   let untold = 0;

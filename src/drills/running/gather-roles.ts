@@ -2,6 +2,7 @@
 
 import { moveLeaderTo } from '../../change/etcd/move-leader.ts';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import type { OutstandingFault } from '../../cluster/observe/drill-faults.ts';
 import { readHostNames, withMachineNames } from '../../cluster/observe/lease-holders.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import { readLeases } from '../../cluster/observe/read-kube.ts';
@@ -13,7 +14,6 @@ import { timeoutSignal } from '../../core/time/time-factor.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { processSignal } from '../faults/process.ts';
 import type { RoleHolders } from '../planning/targets.ts';
-import type { OutstandingFault } from '../storage/fault-journal.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
 import { healFault } from './healing.ts';
 

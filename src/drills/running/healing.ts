@@ -1,10 +1,11 @@
 // Undoes faults: on schedule, when a drill ends, and from the journal after a crash.
+
+import type { OutstandingFault } from '../../cluster/observe/drill-faults.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { timeoutSignal } from '../../core/time/time-factor.ts';
 import { sleep } from '../../core/time/wait.ts';
 import { faultNamed } from '../faults/index.ts';
-import type { OutstandingFault } from '../storage/fault-journal.ts';
 import { type DrillTools, machinesNamed } from '../tools.ts';
 
 /** A machine may be booting. */

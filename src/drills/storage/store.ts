@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { writeAtomic } from '../../core/files/atomic-file.ts';
-import { stateDir } from '../../core/files/paths.ts';
+import { clusterDrillsDir, drillsDir } from '../../core/files/paths.ts';
 import type { ProcessIdentity } from '../../core/processes/process.ts';
 import type { Profile, Scenario } from '../scenarios/scenario.ts';
 
@@ -70,10 +70,6 @@ export const RUN_FILES = {
 
 /** The whole catalogue writes about 100 MB, so 20 runs of it need 2 GB. */
 export const KEPT_RUNS = 20;
-
-const drillsDir = () => join(stateDir(), 'drills');
-
-export const clusterDrillsDir = (cluster: string) => join(drillsDir(), cluster);
 
 /** `api-server-kill-3.ndjson` */
 export const historyName = (scenario: string, repetition: number) => `${scenario}-${repetition}.ndjson`;

@@ -37,6 +37,8 @@ export const STABLE_MS = 10_000;
 export interface UnitState {
   readonly active: boolean;
   readonly enabled: boolean;
+  /** Its file exists, and it is neither enabled nor masked. */
+  readonly isDisabled?: true;
   /** Last start or reload, milliseconds since the Unix epoch, or 0. */
   readonly activeSinceMs: number;
   /** systemd's word: active, inactive, failed, activating … */

@@ -1,11 +1,15 @@
 // What `quorate diagnose` says, and its way out typed as it stands.
 
+import { rm } from 'node:fs/promises';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { HealthReport } from '../../../src/cli/commands/health.ts';
 import type { PublishedSituation } from '../../../src/cluster/findings/views.ts';
+import { hostLockPath, lockedMachines } from '../../../src/cluster/observe/run.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
-import { CLUSTER_FILE, mustRun, quorate, start } from '../cli.ts';
+import { OPERATOR_LOCK_PATH } from '../../../src/node/paths.ts';
+import { loadSpec } from '../../../src/spec/load.ts';
+import { CLUSTER_FILE, mustOnMachine, mustRun, quorate, start } from '../cli.ts';
 import { kubectl } from '../kubectl.ts';
 import { until } from '../wait.ts';
 
@@ -38,24 +42,43 @@ async function wordsOf(line: string): Promise<readonly string[]> {
 }
 
 /** Runs the command of a situation word by word; where it asks, it is agreed to. */
-export async function takeWayOut({ command, kind }: PublishedSituation): Promise<void> {
+export async function takeWayOut({ command, kind }: Pick<PublishedSituation, 'command' | 'kind'>): Promise<void> {
   expect(kind).toBe('repair');
   for (const part of command.split(/ && (?=quorate )/)) {
     const [program, ...words] = await wordsOf(part);
     expect(program).toBe('quorate');
-    const passesArguments = words[0] === 'kubectl' || words[1] === 'exec';
-    await mustRun(['-f', CLUSTER_FILE, ...words, ...(passesArguments ? [] : ['--yes'])]);
+    const asksNothing = words[0] === 'kubectl' || ['exec', 'heal', 'uncordon'].includes(words[1] ?? '');
+    await mustRun(['-f', CLUSTER_FILE, ...words, ...(asksNothing ? [] : ['--yes'])]);
   }
 }
 
-/** Kills a command on the shared cluster once that phase has ended. */
-export async function killAfter(phase: string, args: readonly string[]): Promise<void> {
+/** Kills a command on the shared cluster once `reached` has resolved. Fails if the command has ended by then. */
+export async function killWhen(
+  args: readonly string[],
+  reached: (run: ReturnType<typeof start>) => Promise<unknown>,
+): Promise<void> {
   const run = start([...args, '-o', 'plain', '-f', CLUSTER_FILE]);
-  for await (const line of run.iterable({ from: 'stderr' })) {
-    if (line.startsWith(`${phase}: ok`)) run.kill('SIGKILL');
-  }
+  await Promise.race([run, reached(run)]).finally(() => run.kill('SIGKILL'));
   const { signal, stderr } = await run;
   expect(signal, stderr).toBe('SIGKILL');
+}
+
+/** Kills it once it has printed such a line. */
+export function killAt(isReached: (line: string) => boolean, args: readonly string[]): Promise<void> {
+  return killWhen(args, async (run) => {
+    for await (const line of run.iterable({ from: 'stderr' })) if (isReached(line)) run.kill('SIGKILL');
+  });
+}
+
+/** Kills it once that phase has ended. */
+export const killAfter = (phase: string, args: readonly string[]): Promise<void> =>
+  killAt((line) => line.startsWith(`${phase}: ok`), args);
+
+/** Removes the locks of a killed command, as a reboot of the machines and of this host does. */
+export async function removeLocks(): Promise<void> {
+  const { spec } = await loadSpec(CLUSTER_FILE);
+  await rm(hostLockPath(spec), { force: true });
+  for (const { name } of lockedMachines(spec)) await mustOnMachine(name, `rm -rf ${OPERATOR_LOCK_PATH}*`);
 }
 
 /** A client that has seen this revision must be told to list again, and must not wait for events in vain. */

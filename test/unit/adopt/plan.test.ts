@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planOf } from '../../../src/change/engine/change-cluster.ts';
-import { makePlan } from '../../../src/change/engine/plan.ts';
+import { makePlan, planOf } from '../../../src/change/engine/plan.ts';
 import { createToolbox } from '../../../src/change/engine/toolbox.ts';
 import { openFleet } from '../../../src/change/open/open-fleet.ts';
 import { ADOPTION_PHASES, UP_PHASES } from '../../../src/change/up/phases.ts';

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { beginRestore, pinnedLatest, unlessContinued } from '../../../src/backup/restore/resume.ts';
 import type { ArchiveLabel, ArchiveMeta } from '../../../src/backup-archive/format.ts';
+import { makePlan } from '../../../src/change/engine/plan.ts';
 import { type Phase, withObserved } from '../../../src/change/plan/step.ts';
 import { removeRewindMarks } from '../../../src/change/up/remove-rewind-marks.ts';
 import { withOwnFacts } from '../../../src/cluster/machines/foreign.ts';
@@ -51,7 +52,8 @@ describe('a mark', () => {
     ['the API has started', marked({ stage: 'api-started' })],
   ])('names its backup and stops `up`, if %s', (_what, seen) => {
     expect(advice(seen)).toEqual(['quorate restore backup-0']);
-    expect(() => stepsOf(removeRewindMarks, seen)).toThrow('the restore of backup-0 is unfinished');
+    expect(() => makePlan(spec, seen, [removeRewindMarks])).toThrow('the restore of backup-0 is unfinished');
+    expect(stepsOf(removeRewindMarks, seen)).toEqual([]);
   });
 
   it('is stale on a machine that was down at the end, and `up` removes it', () => {
@@ -85,7 +87,7 @@ describe('a mark', () => {
 
   it('counts if it cannot be read', () => {
     const seen = changed(healthy, PLANES, { rewind: parseRewindMark('{"format":2}') });
-    expect(() => stepsOf(removeRewindMarks, seen)).toThrow('a restore is unfinished');
+    expect(() => makePlan(spec, seen, [removeRewindMarks])).toThrow('a restore is unfinished');
     expect(parseRewindMark(JSON.stringify(RESTORE))).toEqual(RESTORE);
   });
 

@@ -1,7 +1,7 @@
 // `diagnose`, `plan` and `up` agree: the cause comes before its symptoms, and no advice is refused.
 
 import { describe, expect, it } from 'vitest';
-import { planOf } from '../../../src/change/engine/change-cluster.ts';
+import { planOf } from '../../../src/change/engine/plan.ts';
 import { PHASES, UP_PHASES } from '../../../src/change/up/phases.ts';
 import { retireMachine, withoutMachine } from '../../../src/change/up/retire-machine.ts';
 import { withKnownError } from '../../../src/diagnosis/advice/known-errors.ts';

@@ -218,9 +218,9 @@ describe('an unfinished operation', () => {
     command: 'quorate up',
     does: 'finishes it',
   };
-  const unready = ['w1', 'w2'].reduce((seen, name) => withNode(seen, name, { ready: false }), healthy);
 
   it('comes first, and explains what is broken on its machines only', () => {
+    const unready = ['w1', 'w2'].reduce((seen, name) => withNode(seen, name, { ready: false }), healthy);
     const situations = situationsOf(spec, unready, [operation]);
     expect(situations).toMatchObject([
       { title: operation.title, consequences: ['w1 is NotReady'] },

@@ -23,8 +23,7 @@ function runOf(command: string, machines: readonly string[], more: Partial<Known
   const verb = command.replace(/ (-|cp\d|w\d).*/, '');
   return { state: 'running', verb, command: `quorate ${command}`, who: 'ann@laptop', machines, hasPlan: true, ...more };
 }
-const statusOf = (seen: Seen, run?: ObservedRun) =>
-  judgedStatus(spec, { observed: { ...seen, run }, reboots: new Map() });
+const statusOf = (seen: Seen, run?: ObservedRun) => judgedStatus(spec, { observed: { ...seen, run } });
 
 function advice(seen: Seen, run?: ObservedRun): readonly string[] {
   const { situations, notes } = statusOf(seen, run);

@@ -1,10 +1,10 @@
 // An interrupted run has one next command.
 
 import { expect, it } from 'vitest';
-import type { RebootEntry } from '../../../src/change/power/reboot/reboot-progress.ts';
 import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import { shutdownNotes } from '../../../src/cluster/health/machines/graceful-shutdown.ts';
 import { parseNextBoot } from '../../../src/cluster/machines/next-boot.ts';
+import type { RebootEntry } from '../../../src/cluster/nodes/reboot-progress.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
 import { withUnfinishedRuns } from '../../../src/diagnosis/causes/unfinished-runs.ts';
 import { judgeCluster } from '../../../src/diagnosis/judge.ts';
@@ -24,18 +24,19 @@ const labels = {
 };
 const drained = withNode(cordoned, 'w1', { labels });
 const notReady = (seen: Seen) => withNode(seen, 'w1', { ready: false, reason: 'unknown' });
-const STOPPED = { active: false, enabled: false, activeSinceMs: 0, state: 'inactive' };
+const STOPPED = { active: false, enabled: false, isDisabled: true, activeSinceMs: 0, state: 'inactive' } as const;
 const held = withFacts(notReady(drained), 'w1', ({ units }) => ({
   units: { ...units, 'kubelet.service': STOPPED, 'containerd.service': STOPPED },
 }));
 
 /** Of findings and notes. */
-function commands(seen: Seen, entry?: Partial<RebootEntry>, more: readonly Situation[] = []): readonly string[] {
-  const reboots = new Map(entry && [['w1', { stage: 'started', at: '', ...entry } as const]]);
+function commands(from: Seen, entry?: Partial<RebootEntry>, more: readonly Situation[] = []): readonly string[] {
+  const reboots = entry && { w1: { stage: 'started', at: '', ...entry } as const };
+  const seen = { ...from, kube: from.kube && { ...from.kube, reboots } };
   const { situations } = withAdvice(spec, seen, { situations: [...situationsOf(spec, seen), ...more] });
-  const found = withUnfinishedRuns(spec, seen, reboots, situations);
+  const found = withUnfinishedRuns(spec, seen, situations);
   expect(unexplainedProblems(spec, seen, found)).toEqual([]);
-  const notes = judgeCluster(spec, { observed: seen, reboots }).notes;
+  const notes = judgeCluster(spec, { observed: seen }).notes;
   return [...found.map(({ command }) => command), ...notes.flatMap(({ fix }) => fix ?? [])];
 }
 
@@ -57,8 +58,7 @@ it('a repair that has stopped the only control plane is finished, not undone by 
     units: { ...units, 'kubelet.service': STOPPED, 'containerd.service': STOPPED },
   }));
   const seen = { ...stopped, etcd: undefined, kube: API_DOWN };
-  const reboots = new Map([['cp1', { stage: 'started', at: '', repair: 'held' } as const]]);
-  expect(withUnfinishedRuns(single, seen, reboots, situationsOf(single, seen))).toMatchObject([
+  expect(withUnfinishedRuns(single, seen, situationsOf(single, seen))).toMatchObject([
     { command: 'quorate machine reboot cp1 --repair' },
   ]);
 });

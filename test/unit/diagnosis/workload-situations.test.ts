@@ -9,6 +9,7 @@ import type { ProbedConnection } from '../../../src/cluster/network/network.ts';
 import type { ClusterInspection } from '../../../src/cluster/observe/inspect-cluster.ts';
 import { workloadKey } from '../../../src/cluster/pods/pod-trouble.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
+import { judgeCluster } from '../../../src/diagnosis/judge.ts';
 import { situationsOf } from '../../../src/diagnosis/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import { healthyCluster, type Seen, withoutFormedMark } from '../../helpers/observed.ts';
@@ -60,8 +61,9 @@ describe('what `quorate up` restores', () => {
     const down = { active: false, enabled: true, activeSinceMs: 0, state: 'inactive' };
     const idle = withFacts(healthy, 'w1', ({ units }) => ({ units: { ...units, 'kubelet.service': down } }));
     expect(commands(idle)).toEqual([['node-broken', 'quorate up']]);
-    expect(commands(withNode(healthy, 'w1', { schedulable: false, cordonedFor: 'change' }))).toEqual([
-      ['changed-by-hand', 'quorate up'],
+    const observed = withNode(healthy, 'w1', { schedulable: false, cordonedFor: 'change' });
+    expect(judgeCluster(spec, { observed }).situations).toMatchObject([
+      { id: 'run-interrupted', command: 'quorate up' },
     ]);
   });
 

@@ -2,6 +2,7 @@ import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { OutstandingFault } from '../../../src/cluster/observe/drill-faults.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { forgetMachineFaults, healDrills, cleanUpDrills as removeWhatDrillsNeeded } from '../../../src/drills/heal.ts';
 import type { History } from '../../../src/drills/history/history.ts';
@@ -11,7 +12,7 @@ import { checkDrill, reportDrills } from '../../../src/drills/reports.ts';
 import type { DrillOptions } from '../../../src/drills/run.ts';
 import { runDrills } from '../../../src/drills/run.ts';
 import type { Repetition } from '../../../src/drills/running/run-scenario.ts';
-import { type OutstandingFault, openFaultJournal } from '../../../src/drills/storage/fault-journal.ts';
+import { openFaultJournal } from '../../../src/drills/storage/fault-journal.ts';
 import { findRun } from '../../../src/drills/storage/store.ts';
 import type { Fleet } from '../../../src/machines/fleet.ts';
 import { recordingContext } from '../../helpers/context.ts';

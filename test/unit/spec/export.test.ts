@@ -8,15 +8,9 @@ import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const FIXTURES = join(import.meta.dirname, 'fixtures');
-const CLUSTERS = join(import.meta.dirname, '../../clusters');
-const files = [
-  ...readdirSync(FIXTURES)
-    .filter((name) => name.startsWith('valid-'))
-    .map((name) => join(FIXTURES, name)),
-  ...readdirSync(CLUSTERS)
-    .filter((name) => name.endsWith('.yaml'))
-    .map((name) => join(CLUSTERS, name)),
-];
+const files = readdirSync(FIXTURES)
+  .filter((name) => name.startsWith('valid-'))
+  .map((name) => join(FIXTURES, name));
 
 function reload(spec: ClusterSpec): ClusterSpec {
   return parseSpec(clusterFileText(spec), 'cluster.yaml', { unsupported: 'allow' }).spec;

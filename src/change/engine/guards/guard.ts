@@ -1,277 +1,170 @@
-// Refuses changes of cluster.yaml that a running cluster cannot make, before anything runs.
+// Every guard of a change, under the moment at which it runs, and in its order. A guard changes nothing, and throws to
+// refuse. Single steps pass two more checks: the quorum gate, and the gate for what cannot be taken back.
 
-import { adviceFor } from '../../../cluster/advice/advice.ts';
-import { isMemberAt, peerAddress } from '../../../cluster/etcd/members.ts';
+import { architecturesOf } from '../../../artifacts/architectures.ts';
+import { refuseBadBundle } from '../../../artifacts/bundle/open.ts';
 import { refuseSplit } from '../../../cluster/etcd/split.ts';
-import { changedAddressHint } from '../../../cluster/health/network/address.ts';
-import { parseClusterConfiguration } from '../../../cluster/observe/cluster-configuration.ts';
-import { hasReadApi, type Observation, type Observed } from '../../../cluster/observed.ts';
-import { findMove, type Move } from '../../../cluster/view/moved-hosts.ts';
-import { refuseUnfinishedRewind } from '../../../cluster/view/unfinished-rewind.ts';
-import { clusterView, runsEtcd, standInHost } from '../../../cluster/view/view.ts';
-import type { ErrorCode } from '../../../core/error-codes.ts';
-import { QuorateError } from '../../../core/errors.ts';
-import { findByName } from '../../../core/per-object.ts';
-import { isPresent, isUnread } from '../../../core/reading.ts';
-import { describeForeign } from '../../../machines/foreign.ts';
-import { ETCD_DATA_DIR } from '../../../node/paths.ts';
-import { splitFamilies } from '../../../spec/network/cidr.ts';
-import { parseCidr6, podSubnets, serviceSubnets } from '../../../spec/network/dual-stack.ts';
-import { appliesIn, isOurs, type OfPart } from '../../../spec/owners.ts';
-import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../../spec/types.ts';
-import { compareVersions, kubeletSkew, parseVersion } from '../../../spec/versions/versions.ts';
+import { refuseUnfinished } from '../../../cluster/health/unfinished/guard.ts';
+import { hasReadApi, type Observation } from '../../../cluster/observed.ts';
+import { clusterView } from '../../../cluster/view/view.ts';
+import type { Context } from '../../../core/context.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
 import { refuseEndpointChange } from '../../endpoint/guard.ts';
-import { refuseTaintedPromotions } from '../../lifecycle/join.ts';
-import { knownRecord, knownState } from '../../open/known-state.ts';
-import type { Phase } from '../../plan/step.ts';
+import { refuseHarmfulDefaults } from '../../open/defaults/obstacles.ts';
+import { rulesOf } from '../../plan/modes.ts';
+import { readHistory, refuseOlderQuorate } from '../../records/history.ts';
+import { requireBundledPackages } from '../../software/packages.ts';
 import { refuseBrokenStage } from '../../upgrade/stage/guard.ts';
-import { versionChange } from '../../upgrade/version-change.ts';
-import { adoptedNameChange, changesVersion } from './adopted.ts';
-import type { FieldChange } from './field-change.ts';
-import { refuseSwappedHosts, refuseUnfinishedMove, refuseUnsafeMove } from './move.ts';
-import { networkChanges } from './network.ts';
+import { refuseCordoned, refuseFailoverRisk, refuseQuorumRisk, requirePodAdmission } from '../gate.ts';
+import { refuseOtherCluster } from './adopted.ts';
+import { refuseFailedLogins, refuseForeignMachines, refuseUnmounted } from './hosts.ts';
+import { refuseImmutableChanges } from './immutable.ts';
+import { refuseSwappedHosts, refuseUnsafeMove } from './move.ts';
+import { refuseUnreadable, runPrechecks } from './phases.ts';
 import { refuseChangesWithoutApi, refuseUncheckedFile } from './repair.ts';
-import { refuseEtcdJump, refuseUnreadableRecord } from './versions.ts';
+import {
+  type GuardedChange,
+  isDiagnosis,
+  type PlanScene,
+  type Scene,
+  sceneOf,
+  workOf,
+  writesConfiguration,
+} from './scene.ts';
+import { refuseSkew, refuseUnreadableRecord, refuseVersionJumps } from './versions.ts';
 
-/**
- * Throws IMMUTABLE_CHANGE with every immutable field, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, API_UNREACHABLE, or a
- * machine's login error. `phases`: all phases of the change.
- */
-export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation, phases: readonly Phase[] = []): void {
-  refuseFailedLogins(spec, observed);
-  refuseSwappedHosts(spec, observed);
-  refuseSplit(observed);
-  refuseUnmounted(spec, observed);
-  refuseUnreadableRecord(observed);
-  const known = knownState(spec, observed);
-  // `diagnose` passes no phases, and asks on behalf of `up`.
-  const isDiagnosis = phases.length === 0;
-  const mayMove = isDiagnosis || phases.some(({ takesNewAddresses }) => takesNewAddresses);
-  if (!mayMove) refuseUnfinishedMove(spec, observed, phases);
-  const move = mayMove ? findMove(spec, observed) : undefined;
-  if (move && known) refuseUnsafeMove(spec, known, move);
-  const changes = [
-    ...(known ? builtChanges(spec, known) : []),
-    ...adoptedNameChange(spec, observed),
-    ...(known ? recordedChanges(spec, known, phases, move) : []),
-    ...(move ? [] : totalChange(spec, observed)),
-  ];
-  if (changes.length > 0) {
-    const texts = changes.map(({ field, was, is, why }) => `  ${field}: ${was} to ${is}: ${why}`);
-    const moved = changes.flatMap(({ addressOf }) => spec.machines.filter(({ name }) => name === addressOf));
-    throw new QuorateError('IMMUTABLE_CHANGE', `these fields cannot change in a running cluster\n${texts.join('\n')}`, {
-      data: { changes },
-      hint: changedAddressHint(spec, observed, moved),
-    });
-  }
-  refuseForeignMachines(spec, observed);
-  if (known === undefined) return;
-  // The old endpoint has gone with the old addresses.
-  if (!move?.isWhole) refuseEndpointChange(spec, known);
-  refuseSkew(spec, known);
-  refuseBrokenStage(spec, known);
-  if (move) refuseUncheckedFile(spec, observed, known);
-  if (move || hasReadApi(observed)) return;
-  // Other commands, such as `certs renew`, install no version, pod network or endpoint.
-  const installs = phases.some(({ startsApi }) => startsApi);
-  if (installs && clusterView(spec, observed).hasFormed) refuseUncheckedFile(spec, observed, known);
-  if (installs || isDiagnosis) refuseChangesWithoutApi(spec, observed, known);
+interface Guard<S, Refuse> {
+  /** Default: always. */
+  readonly when?: (scene: S) => boolean;
+  readonly refuse: Refuse;
 }
+type PureGuard = Guard<Scene, (scene: Scene) => unknown>;
+type QueryGuard = Guard<PlanScene, (ctx: Context, scene: PlanScene) => unknown>;
 
-function recordedChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[], move?: Move): FieldChange[] {
-  return [
-    ...networkChanges(spec, observed),
-    ...fipsChange(spec, observed),
-    ...machineChanges(spec, observed, phases, move),
-  ];
-}
+const readsApi = ({ plan }: PlanScene): boolean => rulesOf(plan).readsApi;
+const allSteps = ({ planned }: PlanScene) => planned.flatMap(({ steps }) => steps);
+const firstSteps = ({ plan, planned }: PlanScene) =>
+  planned.filter(({ phase }) => plan.phases.includes(phase)).flatMap(({ steps }) => steps);
 
-/**
- * Throws FOREIGN_MACHINE if a machine is part of another cluster, with or without quorate's mark. `command`: the one
- * that takes --wipe-foreign.
- */
-export function refuseForeignMachines(spec: ClusterSpec, observed: Observation, command = 'up'): void {
-  const foreign = Object.values(observed.machines).flatMap(({ name, facts }) => {
-    if (facts?.cluster !== undefined && facts.cluster !== spec.name)
-      return [{ name, what: `${name} is part of ${facts.cluster}` }];
-    if (facts?.foreign === undefined || observed.wipeForeign?.includes(name)) return [];
-    return [{ name, what: `${name} has data of ${describeForeign(facts.foreign)}` }];
-  });
-  if (foreign.length === 0) return;
-  const facts = foreign.flatMap(({ name }) => observed.machines[name]?.facts ?? []);
-  const wipe = `quorate ${command} --wipe-foreign ${foreign.map(({ name }) => name).join(' ')}`;
-  const text = `these machines do not belong to cluster ${spec.name}: ${foreign.map(({ what }) => what).join(', ')}`;
-  throw new QuorateError('FOREIGN_MACHINE', text, {
-    hint: `check the address in cluster.yaml; ${adviceFor(spec).foreignHosts(facts, `to wipe the other cluster from these machines: ${wipe}`)}`,
-  });
-}
+/** `up` and its like are about to write cluster.yaml's settings, and the API cannot say what the cluster has. */
+const isBlind = (scene: Scene): boolean => !hasReadApi(scene.observed) && writesConfiguration(scene.phases);
 
-/** A plan must not mistake stand-ins for the lost members (ADR 0013). Throws what refuseUnfinishedRewind does. */
-export function refuseUnfinishedRecovery(observed: Observation): void {
-  refuseUnfinishedRewind(observed);
-  const holder = standInHost(observed);
-  if (holder === undefined) return;
-  throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins for lost etcd members`);
-}
+const unfinished: PureGuard = {
+  when: (scene) => !isDiagnosis(scene),
+  refuse: (scene) => {
+    const leaving = scene.phases.flatMap(({ retires }) => retires ?? []);
+    refuseUnfinished(scene.spec, scene.observed, workOf(scene), { leaving });
+  },
+};
 
-/** The unmounted disk may hold intact data, and mounting it would hide a new member's data. Throws MACHINE_UNFIT. */
-function refuseUnmounted(spec: ClusterSpec, { machines }: Observation): void {
-  const names = etcdMachines(spec).flatMap(({ name }) => (machines[name]?.facts?.isEtcdDiskAway ? name : []));
-  if (names.length === 0) return;
-  throw new QuorateError('MACHINE_UNFIT', `the disk of ${ETCD_DATA_DIR} is not mounted on ${names.join(', ')}`, {
-    hint: `if the disk is lost, remove its line from /etc/fstab, or the link to it; otherwise: quorate machine exec ${names.join(',')} -- mount -a`,
-  });
-}
+const PURE_GUARDS = {
+  /** Before a plan that needs the API is made, and again under the operator lock. Gets only the plan's first phases. */
+  observed: [
+    unfinished,
+    { refuse: ({ observed }) => refuseSplit(observed) },
+    { refuse: ({ spec, observed, phases }) => refuseUnreadable(spec, observed, phases) },
+  ],
 
-/** Unreachable machines are skipped, but the user has to fix a failed login. */
-function refuseFailedLogins(spec: ClusterSpec, observed: Observation): void {
-  const refusals: readonly ErrorCode[] = [
-    'SSH_AUTH_FAILED',
-    'SSH_HOST_KEY_CHANGED',
-    'SSH_HOST_KEY_UNKNOWN',
-    'SUDO_REFUSED',
-  ];
-  for (const { name } of spec.machines) {
-    const error = observed.machines[name]?.error;
-    const code = refusals.find((candidate) => candidate === error?.code);
-    if (code !== undefined && error !== undefined) throw new QuorateError(code, error.message, { hint: error.hint });
-  }
-}
-
-/** kubeadm also accepts IPv6 first, and every spelling of it. */
-function asResolved(subnets = ''): string | undefined {
-  const { v4, v6 } = splitFamilies(subnets);
-  return v4 && [v4, parseCidr6(v6)?.network ?? []].flat().join();
-}
-
-function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
-  const text = observed.kube?.clusterConfiguration;
-  if (text === undefined) return [];
-  const { clusterName, networking: built } = parseClusterConfiguration(text);
-  const { networking } = spec;
-  const fields: readonly (Omit<FieldChange, 'was'> & OfPart & { readonly was: string | undefined })[] = [
+  /** Whenever a plan is made, also by `plan` and `doctor`. */
+  planning: [
+    { refuse: ({ spec, observed }) => refuseFailedLogins(spec, observed) },
+    { refuse: ({ spec, observed }) => refuseSwappedHosts(spec, observed) },
+    unfinished,
+    { refuse: ({ observed }) => refuseSplit(observed) },
+    { refuse: ({ spec, observed }) => refuseUnmounted(spec, observed) },
+    { refuse: ({ observed }) => refuseUnreadableRecord(observed) },
+    { refuse: ({ spec, known, move }) => known && move && refuseUnsafeMove(spec, known, move) },
+    { refuse: refuseImmutableChanges },
+    { refuse: ({ spec, observed }) => refuseForeignMachines(spec, observed) },
     {
-      part: 'pki',
-      field: 'metadata.name',
-      was: clusterName,
-      is: spec.name,
-      why: 'certificates, kubeconfigs and the etcd token contain it',
+      // The old endpoint has gone with the old addresses.
+      when: ({ move }) => !move?.isWhole,
+      refuse: ({ spec, known }) => known && refuseEndpointChange(spec, known),
+    },
+    { refuse: ({ spec, known }) => known && refuseSkew(spec, known) },
+    { refuse: ({ spec, known }) => known && refuseBrokenStage(spec, known) },
+    {
+      when: (scene) =>
+        scene.move !== undefined || (isBlind(scene) && clusterView(scene.spec, scene.observed).hasFormed),
+      refuse: ({ spec, observed, known }) => known && refuseUncheckedFile(spec, observed, known),
     },
     {
-      field: 'spec.networking.podSubnet',
-      was: asResolved(built?.podSubnet),
-      is: podSubnets(networking),
-      why: 'nodes and pods have addresses in this subnet',
+      when: (scene) => !scene.move && (isBlind(scene) || (isDiagnosis(scene) && !hasReadApi(scene.observed))),
+      refuse: ({ spec, observed, known }) => known && refuseChangesWithoutApi(spec, observed, known),
+    },
+  ],
+
+  /** Before each phase that has a new observation: machines may have been off, or the API down, for the plan. */
+  beforePhase: [
+    unfinished,
+    { when: ({ known }) => known?.kube !== undefined, refuse: (scene): void => checkGuards('planning', scene) },
+  ],
+} satisfies Record<string, readonly PureGuard[]>;
+
+const QUERY_GUARDS = {
+  /** Before the confirmation of a run: what the quorum gate or the API would refuse in the middle of it. */
+  forecast: [
+    { refuse: (_ctx, scene) => refuseQuorumRisk(scene.tools.fleet.spec, scene.observed, firstSteps(scene)) },
+    {
+      // The phases of `up` repair firewalls and load balancers before they disrupt anything.
+      when: (scene) => readsApi(scene) && !writesConfiguration(scene.plan.phases),
+      refuse: (ctx, scene) => refuseFailoverRisk(ctx, scene.tools.fleet, scene.observed, firstSteps(scene)),
     },
     {
-      field: 'spec.networking.serviceSubnet',
-      was: asResolved(built?.serviceSubnet),
-      is: serviceSubnets(networking),
-      why: 'Services and the API server certificate have addresses in this subnet',
+      when: readsApi,
+      refuse: (_ctx, scene) => refuseCordoned(scene.tools.fleet.spec, scene.observed, allSteps(scene)),
     },
     {
-      field: 'spec.networking.dnsDomain',
-      was: built?.dnsDomain,
-      is: networking.dnsDomain,
-      why: 'tokens and pods contain it',
+      when: readsApi,
+      refuse: (ctx, scene) => requirePodAdmission(ctx, scene.tools.fleet, scene.observed, allSteps(scene)),
     },
-  ];
-  return fields
-    .filter(appliesIn(spec))
-    .flatMap(({ field, was, is, why }) =>
-      was === undefined || is === '' || was === is ? [] : { field, was, is, why },
-    );
+  ],
+
+  /** After the forecast. `plan` and `doctor` run these too. */
+  planned: [
+    { when: readsApi, refuse: (ctx, { tools, observed }) => refuseOtherCluster(ctx, tools, observed) },
+    {
+      when: (scene) =>
+        scene.planned.length > 0 &&
+        (rulesOf(scene.plan).checksVersions || (readsApi(scene) && writesConfiguration(scene.plan.rest))),
+      refuse: (ctx, { tools, observed }) => refuseVersionJumps(ctx, tools, observed),
+    },
+    {
+      when: ({ tools }) => tools.fleet.spec.changedDefaults !== undefined,
+      refuse: async (ctx, { tools: { fleet, kube, bundle }, observed }) =>
+        refuseHarmfulDefaults({ ctx, fleet, observed, kube: await kube(ctx), bundle }),
+    },
+    { refuse: runPrechecks },
+  ],
+
+  /** Just before the question, if the plan has steps. */
+  confirming: [
+    { refuse: (ctx, { tools, observed }) => refuseBadBundle(ctx, tools.bundle, architecturesOf(observed.machines)) },
+    { refuse: (ctx, { tools, observed }) => requireBundledPackages(ctx, tools.bundle, tools.fleet.spec, observed) },
+  ],
+
+  /** After the plan's first phases, and before its `rest`. */
+  beforeRest: [
+    {
+      // Any quorate may run a recovery. Only then can it read the cluster's history, which names the newest quorate.
+      when: ({ plan }) => plan.mode === 'recovery' && writesConfiguration(plan.rest),
+      refuse: async (ctx, { tools }) => refuseOlderQuorate(await readHistory(await tools.kube(ctx))),
+    },
+  ],
+} satisfies Record<string, readonly QueryGuard[]>;
+
+export function checkGuards(moment: keyof typeof PURE_GUARDS, change: GuardedChange): void {
+  const scene = sceneOf(change);
+  const guards: readonly PureGuard[] = PURE_GUARDS[moment];
+  for (const { when, refuse } of guards) if (when?.(scene) ?? true) refuse(scene);
 }
 
-/** Refuses a FIPS change: machines would keep their binaries and images, because the versions stay the same. */
-function fipsChange(spec: ClusterSpec, { kube }: Observed): FieldChange[] {
-  const [was, is] = [kube?.record?.fips === true, spec.fips === true];
-  if (kube?.record === undefined || was === is) return [];
-  const why = 'the binaries and Secrets were created for the other mode; build a new cluster';
-  return [{ field: 'spec.fips', was: `${was}`, is: `${is}`, why }];
+export async function queryGuards(ctx: Context, moment: keyof typeof QUERY_GUARDS, scene: PlanScene): Promise<void> {
+  const guards: readonly QueryGuard[] = QUERY_GUARDS[moment];
+  for (const { when, refuse } of guards) if (when?.(scene) ?? true) await refuse(ctx, scene);
 }
 
-/** A machine keeps its address, role and driver, unless its host moves, or it goes from worker to control plane. */
-function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[], move?: Move): FieldChange[] {
-  const record = observed.kube?.record;
-  if (record === undefined) return [];
-  const why = 'remove the machine (apply the file without it), then add it again';
-  const machines = record.machines.flatMap((old): FieldChange[] => {
-    const now = findByName(spec.machines, old.name);
-    if (now === undefined || hasLeft(spec, observed, old)) return [];
-    const isPromoted = old.role === 'worker' && now.role === 'control-plane';
-    if (isPromoted && !phases.some(({ retires }) => retires === old.name)) refuseTaintedPromotions([now]);
-    const isRetired = phases.some(({ retires }) => retires === old.name);
-    const takesAddress = isRetired || move?.hosts.some(({ machine }) => machine === now);
-    return (['address', 'address6', 'role', 'driver'] as const).flatMap((field) => {
-      const [was, is] = [old[field], now[field]];
-      if (!was || !is || was === is || (field.startsWith('address') ? takesAddress : field === 'role' && isPromoted))
-        return [];
-      const reason = field === 'address' ? 'certificates, firewalls and etcd members contain it' : why;
-      return [
-        {
-          field: `${field} of ${old.name}`,
-          was,
-          is,
-          why: reason,
-          addressOf: field === 'address' ? old.name : undefined,
-        },
-      ];
-    });
-  });
-  if (record.etcdTopology === spec.etcd.topology) return machines;
-  const topology: FieldChange = {
-    field: 'spec.etcd.topology',
-    was: record.etcdTopology,
-    is: spec.etcd.topology,
-    why: 'all members would have to move; build a new cluster and restore a backup into it',
-  };
-  return [...machines, topology];
-}
-
-/** Another machine may take the name of a node that `quorate reset` has removed. */
-function hasLeft(spec: ClusterSpec, { kube, etcd }: Observed, machine: MachineSpec): boolean {
-  const { name, role, address } = machine;
-  if (kube === undefined || !isNode({ role })) return false;
-  const isMember = isUnread(etcd)
-    ? runsEtcd(spec, machine)
-    : etcd?.members.some((member) => member.name === name || isMemberAt(member, address));
-  return !isMember && findByName(kube.nodes, name) === undefined;
-}
-
-/** At least one etcd member must stay while the others are replaced. */
-function totalChange(spec: ClusterSpec, observed: Observation): FieldChange[] {
-  const recorded = (knownRecord(observed)?.machines ?? []).filter((machine) => runsEtcd(spec, machine));
-  const members = isPresent(observed.etcd)
-    ? observed.etcd.members
-    : recorded.map(({ address }) => ({ address, peerURLs: [address] }));
-  const machines = etcdMachines(spec);
-  const stays = members.some((member) => machines.some(({ address }) => isMemberAt(member, address)));
-  if (members.length === 0 || stays) return [];
-  const was = members.map(peerAddress).sort();
-  const is = machines.map(({ address }) => address).sort();
-  const why = 'no current member would remain; replace some, apply, then replace the rest';
-  return [{ field: 'all members of etcd', was: was.join(' '), is: is.join(' '), why }];
-}
-
-function refuseSkew(spec: ClusterSpec, observed: Observed): void {
-  if (clusterView(spec, observed).life === 'new') return;
-  // Skew that the owner has left in the cluster only matters for an upgrade.
-  if (!isOurs(spec, 'kubelet') && !changesVersion(spec, observed)) return;
-  const verdict = versionChange(spec, observed);
-  if (!verdict.ok) {
-    const hint =
-      'set the running version in cluster.yaml; to take workers back: quorate upgrade --rollback --workers NAMES; to return to older data, restore a backup of that version: quorate restore';
-    throw new QuorateError('VERSION_SKEW', verdict.reason, verdict.isBack ? { hint } : {});
-  }
-  if (isOurs(spec, 'control-plane') && changesVersion(spec, observed)) refuseEtcdJump(spec, observed);
-  const target = parseVersion(spec.kubernetesVersion);
-  if (target === undefined) return;
-  for (const { name, version } of observed.kube?.nodes ?? []) {
-    const kubelet = parseVersion(version);
-    // A kubelet newer than the target was upgraded by a run that did not finish, and is rolled back with the rest.
-    if (kubelet === undefined || compareVersions(kubelet, target) > 0) continue;
-    const skew = kubeletSkew(kubelet, target);
-    if (!skew.ok) throw new QuorateError('VERSION_SKEW', `${name}: ${skew.reason}`);
-  }
+/** For `diagnose`: throws what `up` would refuse in cluster.yaml and on the hosts. Pure. */
+export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation): void {
+  checkGuards('planning', { spec, observed, phases: [] });
 }

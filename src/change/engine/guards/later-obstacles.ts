@@ -7,7 +7,7 @@ import { throwIfAborted } from '../../../core/time/wait.ts';
 import { refuseEndpointChange } from '../../endpoint/guard.ts';
 import { isPhaseDue, type Phase, withObserved } from '../../plan/step.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
-import { refuseForeignMachines } from './guard.ts';
+import { refuseForeignMachines } from './hosts.ts';
 
 /** Changes nothing. Throws only ABORTED. */
 export async function laterObstacles(

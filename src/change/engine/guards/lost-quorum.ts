@@ -8,7 +8,7 @@ import { isUnread } from '../../../core/reading.ts';
 import { etcdMachines } from '../../../spec/types.ts';
 import type { OpenCluster } from '../../open/open-cluster.ts';
 import type { Phase } from '../../plan/step.ts';
-import { refuseImpossibleChanges, refuseUnfinishedRecovery } from './guard.ts';
+import { checkGuards } from './guard.ts';
 
 /** Throws ETCD_MEMBER_LOST, or the error of a guard that knows why the data is missing. */
 export async function refuseLostQuorum(
@@ -26,8 +26,7 @@ export async function refuseLostQuorum(
   const addresses = lost.map(({ address }) => address);
   // cluster.yaml may have machines that have never joined, so the survivors' member lists decide.
   if (!cannotElectWithout(survivors, addresses)) return;
-  refuseUnfinishedRecovery(observed);
-  refuseImpossibleChanges(spec, observed, phases);
+  checkGuards('planning', { spec, observed, phases, mode: 'normal' });
   const names = lost.map(({ name }) => name);
   const text = `etcd's quorum cannot return: no etcd data is left on ${names.join(', ')}`;
   throw new QuorateError('ETCD_MEMBER_LOST', text, {

@@ -1,13 +1,12 @@
-// Refuses a move to new addresses that could not finish, and other changes while hosts are not where they seem. Pure.
+// Refuses a move to new addresses that could not finish, and any change while hosts are swapped. Pure.
 
 import type { Observation, Observed } from '../../../cluster/observed.ts';
-import { type Move, moveMarkOf, swappedHosts } from '../../../cluster/view/moved-hosts.ts';
+import { type Move, swappedHosts } from '../../../cluster/view/moved-hosts.ts';
 import { runsEtcd } from '../../../cluster/view/view.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { findByName } from '../../../core/per-object.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import { coreClients, isCurrent, recordedEndpoint, someOf } from '../../endpoint/addresses.ts';
-import type { Phase } from '../../plan/step.ts';
 import type { FieldChange } from './field-change.ts';
 import { newPodNetwork, newVersion } from './repair.ts';
 
@@ -20,17 +19,6 @@ export function refuseSwappedHosts(spec: ClusterSpec, observed: Observation): vo
   throw new QuorateError('FOREIGN_MACHINE', ['hosts are at the addresses of other machines', ...lines].join('\n'), {
     hint: `give each host its own address, or write ${edits} into cluster.yaml; then: quorate up`,
     data: { machines: swapped.map(({ machine }) => machine.name) },
-  });
-}
-
-/** etcd may list these members at their old addresses, so they would seem lost. Throws MACHINE_UNFIT. */
-export function refuseUnfinishedMove(spec: ClusterSpec, { machines }: Observation, phases: readonly Phase[]): void {
-  const names = etcdMachines(spec)
-    .map(({ name }) => name)
-    .filter((name) => moveMarkOf(machines[name]?.facts) && !phases.some(({ retires }) => retires === name));
-  if (names.length === 0) return;
-  throw new QuorateError('MACHINE_UNFIT', `the move of ${someOf(names)} to new addresses is unfinished`, {
-    hint: 'finish it first: quorate up',
   });
 }
 

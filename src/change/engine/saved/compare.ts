@@ -1,17 +1,21 @@
 // Where a plan goes beyond a saved one. Fewer steps are no difference, so that an interrupted run can continue. Pure.
+import { findByName } from '../../../core/per-object.ts';
 import { isAccepted } from './effects.ts';
 import type { SavedPlan, SavedStep } from './file.ts';
 
 export interface Moment {
-  /** The whole plan has passed under the lock. From then on, only a change by hand can be somebody else's. */
+  /** The run has compared its whole plan under the lock. Later differences are its own work, except manual changes. */
   readonly isRunning: boolean;
   /** The steps, by id, that only finish the work of others. */
   readonly followUps: ReadonlySet<string>;
-  /** The plan builds this machine, and could only predict the steps for it. Undefined stands for the cluster. */
+  /** True if the saved plan creates this machine. For undefined: if it creates the cluster. */
   isBuilt(machine: string | undefined): boolean;
 }
 
-/** A file that only this run can read is no difference: a step that writes it is one. */
+/**
+ * Compares cluster.yaml and the files that it names. A file that the planning host could not read has no digest, and is
+ * not compared here; the step that would write it counts as a new step.
+ */
 export function inputDifferences(saved: SavedPlan['inputs'], now: SavedPlan['inputs']): readonly string[] {
   const current = new Map(now.map(({ name, digest }) => [name, digest]));
   return [
@@ -32,40 +36,52 @@ export function stepDifferences(
   const byId = Map.groupBy(saved, ({ id }) => id);
   const byMachine = Map.groupBy(saved, ({ machine }) => machine ?? '');
   return now.flatMap((step) => {
-    const near = byMachine.get(step.machine ?? '') ?? [];
-    const isAwaited = moment.isRunning || (step.machine === undefined ? saved : near).length > 0;
-    if (moment.followUps.has(step.id) && isAwaited) return [];
+    const ofMachine = byMachine.get(step.machine ?? '') ?? [];
+    // A follow-up step, such as a wait, needs no saved step of its own if it follows other work of the plan.
+    const followsSavedWork = moment.isRunning || (step.machine === undefined ? saved : ofMachine).length > 0;
+    if (moment.followUps.has(step.id) && followsSavedWork) return [];
     const place = step.machine === undefined ? '' : `${step.machine}: `;
-    return differencesOf(step, byId.get(step.id) ?? [], near, moment).map((text) => place + text);
+    return differencesOf(step, byId.get(step.id) ?? [], ofMachine, moment).map((text) => place + text);
   });
 }
 
-/** `same`: the saved steps with its id. `near`: those of its machine. */
+/** `same`: the saved steps with this step's id. `ofMachine`: the saved steps of its machine. */
 function differencesOf(
-  { machine, title, targets = [], effects }: SavedStep,
+  step: SavedStep,
   same: readonly SavedStep[],
-  near: readonly SavedStep[],
+  ofMachine: readonly SavedStep[],
   { isRunning, isBuilt }: Moment,
 ): readonly string[] {
-  const isPredicted = isBuilt(machine);
-  const isExact = !isRunning && !isPredicted;
-  const known = near.flatMap((one) => one.targets ?? []);
-  // Files are merged into steps by what is left to do, so a step can get another id.
-  const isRegrouped = targets.length > 0 && targets.every(({ name }) => known.some((one) => one.name === name));
-  if (same.length === 0 && !isPredicted && !isRegrouped) return [`new step: ${title}`];
-  const isOpen = isPredicted || (isRunning && same.some((one) => one.targets === undefined));
-  const ofTargets = targets.flatMap(({ name, state, byHand }) => {
-    const before = known.filter((one) => one.name === name);
-    if (byHand !== undefined && !before.some((one) => one.byHand === byHand))
-      return `${name} has been changed by hand since the plan`;
-    if (before.length === 0) return isOpen ? [] : `${name} would change too`;
-    return isExact && !before.some((one) => one.state === state) ? `${name} has changed since the plan` : [];
-  });
-  const isRetitled = isExact && targets.length === 0 && !same.some((one) => one.title === title);
-  const accepted = [...same, ...near].flatMap((one) => one.effects);
+  const { title, targets = [], effects } = step;
+  const savedTargets = ofMachine.flatMap((one) => one.targets ?? []);
+  // The saved plan could not observe a machine that it builds, so it could not list that machine's steps exactly.
+  const isNewMachine = isBuilt(step.machine);
+  // Files are grouped into steps by what is left to do, so a saved step can come back under another id.
+  const hasSavedTargets = targets.length > 0 && targets.every(({ name }) => findByName(savedTargets, name));
+  if (same.length === 0 && !isNewMachine && !hasSavedTargets) return [`new step: ${title}`];
+
+  // Once the run has begun, its own earlier steps change files and titles.
+  const comparesState = !isRunning && !isNewMachine;
+  const allowsNewTargets = isNewMachine || (isRunning && same.some((one) => one.targets === undefined));
+  const hasNewTitle = comparesState && targets.length === 0 && !same.some((one) => one.title === title);
+  const savedEffects = [...same, ...ofMachine].flatMap((one) => one.effects);
   return [
-    ...(isRetitled ? [`"${same[0]?.title}" has become "${title}"`] : []),
-    ...ofTargets,
-    ...effects.filter((effect) => !isAccepted(effect, accepted)).map((effect) => `${title}: now ${effect}`),
+    ...(hasNewTitle ? [`"${same[0]?.title}" has become "${title}"`] : []),
+    ...targets.flatMap((target) => targetDifference(target, savedTargets, { comparesState, allowsNewTargets }) ?? []),
+    ...effects.filter((effect) => !isAccepted(effect, savedEffects)).map((effect) => `${title}: now ${effect}`),
   ];
+}
+
+type SavedTarget = NonNullable<SavedStep['targets']>[number];
+
+function targetDifference(
+  { name, state, byHand }: SavedTarget,
+  savedTargets: readonly SavedTarget[],
+  { comparesState, allowsNewTargets }: Readonly<Record<'comparesState' | 'allowsNewTargets', boolean>>,
+): string | undefined {
+  const saved = savedTargets.filter((one) => one.name === name);
+  if (byHand !== undefined && !saved.some((one) => one.byHand === byHand))
+    return `${name} has been changed by hand since the plan`;
+  if (saved.length === 0) return allowsNewTargets ? undefined : `${name} would change too`;
+  return comparesState && !saved.some((one) => one.state === state) ? `${name} has changed since the plan` : undefined;
 }

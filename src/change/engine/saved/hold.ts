@@ -1,4 +1,4 @@
-// Holds a run to a saved plan.
+// `up --plan FILE`: stops the run before any step that the saved plan does not have.
 import manifest from '../../../../package.json' with { type: 'json' };
 import { hasReadApi } from '../../../cluster/observed.ts';
 import type { Context } from '../../../core/context.ts';
@@ -25,8 +25,9 @@ export class Hold {
   readonly #saved: SavedPlan;
   readonly #source: Source;
   #digest: Digest | undefined;
+  /** A step has changed the cluster, so an error can no longer say that nothing was changed. */
   #hasBegun = false;
-  /** What the run builds, as it was before the first change. */
+  /** From builtBy, before the first change. */
   #built: readonly (string | undefined)[] = [];
 
   /** `options`: those of this command that add steps. Throws PLAN_UNUSABLE. */
@@ -46,7 +47,8 @@ export class Hold {
     if (this.#hasBegun) return this.#compare(ctx, cluster, explained, true);
     const { unreachable, steps } = this.#saved;
     this.#built = builtBy(this.#saved, cluster);
-    // The steps of other machines may count on theirs, such as a removal on the join of a successor.
+    // An unreachable machine would only lose its steps, but other steps may rely on them. For example, cp1 must not be
+    // removed if cp4 has not joined.
     const lost = Object.values(cluster.observed.machines).flatMap(({ name, state, error }) => {
       const isLost = state === 'unreachable' && !unreachable.includes(name);
       return isLost && steps.some(({ machine }) => machine === name)
@@ -119,7 +121,7 @@ export class Hold {
   }
 }
 
-/** The machines that are still joining, and undefined for a cluster that is not complete. */
+/** The machines of the saved plan that have not joined yet. It has `undefined` too for a new cluster. */
 function builtBy({ keyId, joining }: SavedPlan, { observed }: OpenCluster): readonly (string | undefined)[] {
   if (!hasReadApi(observed)) return [];
   const { record, nodes } = observed.kube ?? {};

@@ -114,9 +114,9 @@ export async function finishJoins(
   if (joins.some(({ isPromotion }) => isPromotion))
     for (const { name } of controlPlanes(fleet.spec)) await unlessMissing(openForWorkloads(ctx, tools, name));
   await Promise.all(joins.map(({ machine }) => fleet.machine(machine.name).exec(ctx, ['rm', '-f', JOINING_PATH])));
-  const judge = controlPlanes(fleet.spec).find(({ name }) => isMember(observed, name));
+  const approver = controlPlanes(fleet.spec).find(({ name }) => isMember(observed, name));
   for (const { machine, model, isPromotion } of joins)
-    if (!isPromotion) await approveNewKubelet(ctx, tools, machine, (judge ?? model.machine).name);
+    if (!isPromotion) await approveNewKubelet(ctx, tools, machine, (approver ?? model.machine).name);
   const copied = planes.flatMap(({ machine, pods }) => (pods?.length ? machine.name : []));
   if (copied.length > 0) await awaitOwnersPods(ctx, tools, copied);
   await Promise.all(balanced.map(({ machine, model }) => verifyBackend(ctx, fleet, machine, model)));

@@ -18,12 +18,12 @@ const DEADLINE_MS = 60_000;
 
 const APPROVE_SCRIPT = renderScript(approveScript, { MACHINES_PATH: 'machines' });
 
-/** Approves only this node's requests, for its name and its address. `judge`: a control plane. Only warns. */
+/** Approves only this node's requests, for its name and its address. `approver`: a control plane. Only warns. */
 export async function approveNewKubelet(
   ctx: Context,
   tools: Toolbox,
   { name, address }: MachineSpec,
-  judge: string,
+  approver: string,
 ): Promise<void> {
   const condition = `kubectl logs works on ${name}`;
   let problem = 'no response';
@@ -42,7 +42,7 @@ export async function approveNewKubelet(
       const texts = { approve: APPROVE_SCRIPT, machines: `${name} ${address}\n`, requests: JSON.stringify({ items }) };
       const files = Object.entries(texts).map(([path, text]) => textFile(path, text));
       const argv = scriptArgv(judgeRequestsScript);
-      const output = await runWithFiles(ctx, tools.fleet.machine(judge), 'check the requests', argv, files);
+      const output = await runWithFiles(ctx, tools.fleet.machine(approver), 'check the requests', argv, files);
       const valid = items.filter(({ metadata }) => output.split('\n').includes(metadata?.name ?? '?'));
       for (const request of valid) {
         await approveRequest(kube, request);

@@ -134,6 +134,7 @@ const resumeWithoutApi: Phase = {
   title: 'Bring the API back',
   needs: 'best-effort',
   startsApi: true,
+  writesConfiguration: true,
   plan: (spec, observed) => {
     if (hasReadApi(observed)) return [];
     refuseBlindUpgrade(spec, observed);

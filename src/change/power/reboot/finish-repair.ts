@@ -1,11 +1,11 @@
 // The part of a repair in which the kubelet is stopped. The API may need that kubelet, so the machine has the stage.
 import { nodeRepair } from '../../../cluster/advice/node-repair.ts';
+import { REBOOTS } from '../../../cluster/nodes/reboot-progress.ts';
 import type { Context } from '../../../core/context.ts';
 import { amended, hasCode, QuorateError, toQuorateError } from '../../../core/errors.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import { awaitBoot } from '../../machine/boot.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
-import { REBOOTS } from './reboot-progress.ts';
 import {
   dropSavedImages,
   isNodeIdle,

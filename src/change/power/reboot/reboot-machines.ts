@@ -1,11 +1,12 @@
 // The plan of `quorate machine reboot`: which machines, in which order, and what their users should know.
 import { whyNotRepairable } from '../../../cluster/advice/node-repair.ts';
 import { bootNotes } from '../../../cluster/health/machines/next-boot.ts';
+import { changeMarkOf } from '../../../cluster/health/unfinished/changes.ts';
+import { REBOOTS, type RebootProgress } from '../../../cluster/nodes/reboot-progress.ts';
 import type { Observed } from '../../../cluster/observed.ts';
 import { clusterView, runsEtcd } from '../../../cluster/view/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../../node/paths.ts';
 import {
   type ClusterSpec,
   controlPlanes,
@@ -24,7 +25,6 @@ import { type Phase, SERIAL_LANE, type Step } from '../../plan/step.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { incompletePlan } from '../../plan/warnings.ts';
 import { needsUpgrade, type RebootResult, type RebootSettings, rebootMachine } from './reboot.ts';
-import { REBOOTS, type RebootProgress } from './reboot-progress.ts';
 import { expectedAfterRepair, explainLosses, isWorthDraining } from './repair.ts';
 import { checkRepair, describeRepair } from './repair-node.ts';
 
@@ -74,7 +74,7 @@ function choose(
   const { node, member } = clusterView(spec, observed).machine(machine.name);
   if ((isNode(machine) && node === undefined) || (runsEtcd(spec, machine) && member === undefined))
     return { action: 'skip', why: 'it has not joined the cluster' };
-  if ([LAST_GOOD_MARK, HOLD_CONFLIST_PATH].some((path) => facts.files[path] !== undefined))
+  if (changeMarkOf(facts) !== undefined)
     return { action: 'skip', why: 'an interrupted quorate up has not finished its change' };
   if (boot?.rebootRequired !== undefined) return { action: 'reboot', why: boot.rebootRequired };
   const isDone =

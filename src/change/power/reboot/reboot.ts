@@ -1,5 +1,6 @@
 // Reboots one machine of a running cluster. Whatever an interrupted run has done is not done again.
 
+import { REBOOTS, type RebootEntry } from '../../../cluster/nodes/reboot-progress.ts';
 import type { Context } from '../../../core/context.ts';
 import { amended, hasCode } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
@@ -15,7 +16,6 @@ import { awaitBoot, type Boot, readBoot, reboot } from '../../machine/boot.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { awaitServing, unhealthyBefore } from './await-rebooted.ts';
 import { finishOnMachine, unfinishedRepair } from './finish-repair.ts';
-import { REBOOTS, type RebootEntry } from './reboot-progress.ts';
 import {
   dropSavedImages,
   forgetRepair,

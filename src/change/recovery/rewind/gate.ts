@@ -45,24 +45,25 @@ export function rewindGate(rewind: Rewind): Gate {
     const read = isDue ? rewind.read : (rewind.preview ?? rewind.read);
     const older = await read(ctx, members).catch(() => undefined);
     throwIfAborted(ctx);
-    const judge = async (connect: Rewind['present']): Promise<readonly Declared[]> => {
+    const effectsWith = async (connect: Rewind['present']): Promise<readonly Declared[]> => {
       const present = once(async () => connect?.(ctx, fleet));
       const pods = await podsFreedByRewind(ctx, { fleet, observed, older, present, isMember, without });
       const kube = older?.databases.size ? await present() : undefined;
       return [...pods, ...(await rowsLostByRewind(older, source, kube))];
     };
-    // The present API is gone by now, so what was judged with it stands.
+    // Just before the step, the present API has been stopped. Effects that were found with it have been confirmed, so
+    // only new ones count, such as a node that has become unreachable since.
     const isNew = ({ effect, name }: Declared): boolean =>
       effect === 'deletes-data'
         ? !judged?.hadOlder
         : isUnreachable(observed, name) && !isUnreachable(judged?.observed, name);
-    if (isDue) return (await judge(undefined)).filter(isNew);
+    if (isDue) return (await effectsWith(undefined)).filter(isNew);
     judged = { observed, hadOlder: older !== undefined };
     // An API that is broken must not keep a restore from replacing it.
-    return await judge(rewind.present).catch((error: unknown) => {
+    return await effectsWith(rewind.present).catch((error: unknown) => {
       throwIfAborted(ctx);
       if (hasCode(error, 'FENCE_REFUSED')) throw error;
-      return judge(undefined);
+      return effectsWith(undefined);
     });
   };
 }

@@ -9,12 +9,15 @@ import { csiVolumeId } from '../../volumes/held.ts';
 import listScript from './list-mounts.sh';
 import releaseScript from './release-mounts.sh';
 
-/** The kubelet deletes its records when it cleans up, and a restore that is run again must still detach the volumes. */
+/**
+ * The CSI volumes that have moved to this node since the backup. The kubelet deletes its vol_data.json once their pods
+ * have stopped, and a restore that is run again must still detach them.
+ */
 const MOVED_VOLUMES_PATH = '/var/lib/quorate/moved-volumes.json';
-/** A reboot ends every mount, and removes this file. */
+/** The mounts that a run could not unmount. It lies in /run, because a reboot ends every mount. */
 const UNRELEASED_PATH = '/run/quorate/unreleased-mounts';
 const READ_DEADLINE_MS = 30_000;
-/** What the kubelet gives an unmount. */
+/** The kubelet's own timeout for an unmount. */
 const RELEASE_DEADLINE_MS = 120_000;
 /** The kubelet's own tmpfs, which no second pod can mount. */
 const PRIVATE_VOLUME = /\/volumes\/kubernetes\.io~(empty-dir|projected|secret|configmap|downward-api)\//;
@@ -44,9 +47,9 @@ export interface NodeVolume {
   readonly mounts: readonly Mount[];
   /** The UIDs of the pods that the kubelet has given it to. */
   readonly pods: readonly string[];
-  /** The kubelet has not cleaned up after it. Its records outlive a power cut. */
+  /** The kubelet still has a vol_data.json for the volume. Unlike a mount, that file outlives a power cut. */
   readonly isRecorded: boolean;
-  /** A restore has found that it has moved here, and has not detached it yet. */
+  /** MOVED_VOLUMES_PATH lists the volume. */
   readonly isNoted: boolean;
 }
 
@@ -78,7 +81,7 @@ export async function readNodeVolumes(ctx: Context, machine: Machine, kubelet?: 
   return { machine, node, mounts, volumes, hasContainers, plugins: records('plugin').flat() };
 }
 
-/** The map of a raw device ends with the pod's UID. */
+/** The pod's UID in `pods/UID/volumes/…`, or for a raw block device in `volumeDevices/…/UID`. */
 function podOf(path: string): string | undefined {
   return (/(?:^|\/)pods\/([0-9a-f-]{32,36})\//.exec(path) ?? /\/volumeDevices\/.+\/([0-9a-f-]{36})$/.exec(path))?.[1];
 }
@@ -132,7 +135,7 @@ export function unusedMounts({ mounts, volumes }: NodeVolumes, stays: (uid: stri
   );
 }
 
-/** Replaces the machine's note. Throws the errors of Machine.exec. */
+/** Replaces MOVED_VOLUMES_PATH. Throws the errors of Machine.exec. */
 export async function noteMoved(ctx: Context, machine: Machine, volumes: readonly NodeVolume[]): Promise<void> {
   const content = JSON.stringify(volumes.map(({ record }) => record));
   if (volumes.length > 0) await machine.writeFiles(ctx, [{ path: MOVED_VOLUMES_PATH, content, mode: 0o600 }]);
@@ -141,7 +144,7 @@ export async function noteMoved(ctx: Context, machine: Machine, volumes: readonl
 
 const RELEASE_SCRIPT = renderScript(releaseScript, { UNRELEASED_PATH });
 
-/** Without mounts, it checks only those of an earlier run. Throws the errors of Machine.exec. */
+/** Unmounts `mounts`, and checks those in UNRELEASED_PATH. Throws the errors of Machine.exec. */
 export async function releaseMounts(ctx: Context, machine: Machine, mounts: readonly Mount[]): Promise<void> {
   const targets = mounts.map(({ target }) => target);
   await runScript(ctx, machine, RELEASE_SCRIPT, targets, { timeoutMs: RELEASE_DEADLINE_MS });

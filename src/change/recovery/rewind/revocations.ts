@@ -95,7 +95,7 @@ async function readOlder(ctx: Context, scene: Scene, consistency: 'l' | 's'): Pr
 }
 
 /** A member that fails, or is behind the older state, proves nothing. */
-async function judge(ctx: Context, scene: Scene, observed: Observation, older: StoredAccess): Promise<Verdict> {
+async function compareAccess(ctx: Context, scene: Scene, observed: Observation, older: StoredAccess): Promise<Verdict> {
   const { fleet, prefix, saved } = scene;
   const runs = (name: string, program: string) => observed.machines[name]?.facts?.running.includes(program);
   const read = async (member: Machine) =>
@@ -134,7 +134,7 @@ function phasesOf(scene: Scene, preview: StoredAccess | undefined): readonly [re
     title: 'store the revocations on the machines',
     why: 'a run that resumes cannot read the old state',
     run: async (ctx) => {
-      first = preview && (await judge(ctx, scene, observed, preview));
+      first = preview && (await compareAccess(ctx, scene, observed, preview));
       const missing = first?.missing.map(({ name }) => name) ?? [];
       if (missing.length === 0) return;
       const { holders } = await addRevocations(ctx, fleet, { missing }, isUpIn(observed));
@@ -146,11 +146,11 @@ function phasesOf(scene: Scene, preview: StoredAccess | undefined): readonly [re
     why: 'no API server may let them in',
     explain: async (ctx) =>
       preview
-        ? describe(await judge(ctx, scene, observed, preview), source)
+        ? describe(await compareAccess(ctx, scene, observed, preview), source)
         : [{ warning: `who has access in ${source} cannot be named yet; the run names them` }],
     run: async (ctx) => {
       // Somebody may have revoked more until the API stopped.
-      const last = await judge(ctx, { ...scene, witnesses: [] }, observed, await readOlder(ctx, scene, 'l'));
+      const last = await compareAccess(ctx, { ...scene, witnesses: [] }, observed, await readOlder(ctx, scene, 'l'));
       const gone = [...last.revoked, ...(first?.revoked ?? []), ...(first ?? last).missing];
       for (const key of new Set(gone.flatMap(({ keys }) => keys)))
         await queryAnyMember(ctx, membersOf(scene), (member) => member.exec(ctx, etcdctl('del', key)));

@@ -55,7 +55,7 @@ export async function podsFreedByRewind(ctx: Context, scene: Scene): Promise<rea
   const found = await mapLimit(suspects, MACHINES_AT_ONCE, async (suspect) => {
     if (kube === undefined || !isSame) return [freesPods(suspect.name, suspect.why, undefined, !suspect.isUnreachable)];
     const node = nodes.find(({ metadata }) => metadata?.name === suspect.name);
-    return node === undefined ? [] : judge(ctx, scene, kube, suspect, toNode(node));
+    return node === undefined ? [] : podsFreedOn(ctx, scene, kube, suspect, toNode(node));
   });
   return found.flat();
 }
@@ -87,7 +87,7 @@ async function mayRun(ctx: Context, { provider, spec }: Fleet, nodes: readonly {
   return (left ?? nodes).map(({ name }) => name);
 }
 
-async function judge(
+async function podsFreedOn(
   ctx: Context,
   { fleet, older }: Scene,
   kube: KubeClient,

@@ -1,10 +1,11 @@
 // What plans say about moves.
 import type { KubeClient } from '../../../cluster/kube/client.ts';
+import type { Move } from '../../../cluster/volumes/move-progress.ts';
 import type { Context } from '../../../core/context.ts';
 import { volumeDetail } from '../../plan/affected-volumes.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { type MovePlan, type MoveRequest, planMoves } from './plan.ts';
-import { type Move, movedVolumes } from './record.ts';
+import { movedVolumes } from './record.ts';
 import { missingPrograms } from './transfer.ts';
 
 type Tools = Pick<Toolbox, 'fleet' | 'kube'>;

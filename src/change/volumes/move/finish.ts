@@ -1,6 +1,7 @@
 // Ends a move that has begun. It is finished if its last copy is verified, and rolled back otherwise.
 import { unlessMissing } from '../../../cluster/kube/client.ts';
 import { deletePod, hasEnded, podName } from '../../../cluster/pods/pods.ts';
+import type { Move, MovingVolume } from '../../../cluster/volumes/move-progress.ts';
 import type { Context } from '../../../core/context.ts';
 import { hasCode, messageOf } from '../../../core/errors.ts';
 import { firstLine } from '../../../core/text.ts';
@@ -10,7 +11,7 @@ import type { Toolbox } from '../../plan/toolbox.ts';
 import { onSite, type Site } from './host.ts';
 import { withoutOutdated } from './outdated.ts';
 import { rebind, stateOf } from './rebind.ts';
-import { claimsText, hasLostTarget, type Move, type MovingVolume, readMoves, removeMove } from './record.ts';
+import { claimsText, hasLostTarget, readMoves, removeMove } from './record.ts';
 import { usesVolumes } from './users.ts';
 
 /** The scheduler retries an unschedulable pod after five minutes, unless an event makes it retry earlier. */

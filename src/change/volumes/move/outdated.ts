@@ -1,6 +1,7 @@
 // Finds records of moves that no longer match the disks, and trusts the disks. For example, a restore brings back the
 // record of a move that has since finished.
 import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts';
+import type { Move } from '../../../cluster/volumes/move-progress.ts';
 import type { ClaimedVolume } from '../../../cluster/volumes/volumes.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
@@ -10,7 +11,7 @@ import { obstacleOf, placeOf, RECOVER_COMMAND } from '../newest.ts';
 import { clearLeftovers } from '../put-in-place.ts';
 import { recoverVolumes, reportRecovery } from '../recover.ts';
 import { rebind, stateOf } from './rebind.ts';
-import { hasLostTarget, type Move, removeMove } from './record.ts';
+import { hasLostTarget, removeMove } from './record.ts';
 
 type Tools = Pick<Toolbox, 'fleet' | 'kube'>;
 

@@ -5,6 +5,7 @@ import { candidatesFor, withItems, withPodsOn, withUnpinned } from '../../../ass
 import { itemsOf, type RecordedNode, type Recording } from '../../../assess/recording.ts';
 import { listOf } from '../../../assess/report/words.ts';
 import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts';
+import type { Move, MovingVolume } from '../../../cluster/volumes/move-progress.ts';
 import { type ClaimedVolume, isOnNode, readVolumes } from '../../../cluster/volumes/volumes.ts';
 import type { Context } from '../../../core/context.ts';
 import { hasCode, messageOf } from '../../../core/errors.ts';
@@ -18,7 +19,7 @@ import { isNode } from '../../../spec/types.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { measure, type Usage } from './host.ts';
 import { replacementOf, tryRebind } from './rebind.ts';
-import { keyOf, type Move, type MovingVolume, readMoves } from './record.ts';
+import { keyOf, readMoves } from './record.ts';
 import { type PathFinder, readEviction, readPathFinder, whyNoRoom } from './target-disk.ts';
 import { groupVolumes, type VolumeGroup, whyTied } from './users.ts';
 

@@ -1,63 +1,9 @@
-// The moves that have begun, so that any operator can finish them.
-import * as z from 'zod';
-import type { V1PersistentVolume } from '../../../cluster/kube/api-types.ts';
+// Reads and writes the record of the moves that have begun.
 import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts';
-import { type ProgressMap, progressMap } from '../../../cluster/kube/progress-map.ts';
+import { MOVES, type Move } from '../../../cluster/volumes/move-progress.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import { type AffectedVolume, affected } from '../../plan/affected-volumes.ts';
 import { stateOf } from './rebind.ts';
-
-export interface MovingVolume {
-  /** The PersistentVolume's name. */
-  readonly name: string;
-  /** `namespace/name` */
-  readonly claim: string;
-  readonly size: string;
-  readonly path: string;
-  readonly targetPath: string;
-  readonly isCreatedIfMissing: boolean;
-  /** On the source's disk, when the move was planned. */
-  readonly bytes: number;
-  readonly inodes: number;
-}
-
-/** Volumes that share pods move together. */
-export interface Move {
-  readonly source: string;
-  readonly target: string;
-  readonly volumes: readonly MovingVolume[];
-  /** The PersistentVolumes for the target. Set once the last copy is verified; the move then only goes forward. */
-  readonly replacements?: readonly V1PersistentVolume[];
-}
-
-const MOVES_MAP = 'quorate-volume-moves';
-
-const text = z.string();
-const volume = z.object({
-  name: text,
-  claim: text,
-  size: text,
-  path: text,
-  targetPath: text,
-  isCreatedIfMissing: z.boolean(),
-  bytes: z.number(),
-  inodes: z.number(),
-});
-const schema = z.object({
-  at: text,
-  source: text,
-  target: text,
-  volumes: z.array(volume).min(1),
-  replacements: z.array(z.looseObject({})).optional(),
-});
-
-/** An entry never expires: it may have the only copy of a PersistentVolume. */
-const MOVES: ProgressMap<Move & { readonly at: string }> = progressMap(
-  MOVES_MAP,
-  'the moves of volumes',
-  schema,
-  Number.POSITIVE_INFINITY,
-);
 
 export const keyOf = ({ volumes }: Pick<Move, 'volumes'>): string => volumes[0]?.name ?? '';
 

@@ -1,6 +1,7 @@
 // Where a node keeps local volumes, and whether that disk has room for more.
 import * as z from 'zod';
 import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts';
+import type { MovingVolume } from '../../../cluster/volumes/move-progress.ts';
 import type { Context } from '../../../core/context.ts';
 import { bytes } from '../../../core/terminal/format.ts';
 import { parseJson } from '../../../core/text.ts';
@@ -8,7 +9,6 @@ import type { Machine } from '../../../machines/machine.ts';
 import { LOCAL_PATH_CONFIG, LOCAL_PATH_NAMESPACE } from '../../../node/addons/local-path/local-path.ts';
 import { diskThreshold, type EvictionSettings } from '../../../node/kubelet/disk-thresholds.ts';
 import { readRoom, type Usage } from './host.ts';
-import type { MovingVolume } from './record.ts';
 
 const OTHER_NODES = 'DEFAULT_PATH_FOR_NON_LISTED_NODES';
 /** For what is written during the copy, and for another file system's overhead. */

@@ -1,6 +1,7 @@
 // The copies of one move: while its pods run, and after they have stopped.
 import { readMachineFacts } from '../../../cluster/machines/machine-facts.ts';
 import { evictPod, hasEnded, podsOnNode } from '../../../cluster/pods/pods.ts';
+import type { Move } from '../../../cluster/volumes/move-progress.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { scaled } from '../../../core/time/time-factor.ts';
@@ -15,7 +16,7 @@ import type { Toolbox } from '../../plan/toolbox.ts';
 import { type Report, VolumeCopy } from './copy.ts';
 import { sourceOf, targetOf } from './finish.ts';
 import { onSite } from './host.ts';
-import { claimsText, type Move } from './record.ts';
+import { claimsText } from './record.ts';
 import { readEviction, whyNoRoom } from './target-disk.ts';
 import { usesVolumes } from './users.ts';
 

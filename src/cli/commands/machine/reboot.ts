@@ -11,7 +11,6 @@ import {
   type RebootRequest,
   rebootPhases,
 } from '../../../change/power/reboot/reboot-machines.ts';
-import { REBOOTS } from '../../../change/power/reboot/reboot-progress.ts';
 import {
   findHeldServers,
   mayBeRebooting,
@@ -19,6 +18,7 @@ import {
 } from '../../../change/power/reboot/restart-held-node.ts';
 import { REBOOT_VERB } from '../../../change/records/operator-lock.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
+import { REBOOTS } from '../../../cluster/nodes/reboot-progress.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import { hasReadApi, type Observation, type Observed } from '../../../cluster/observed.ts';
 import { mapLimit } from '../../../core/concurrency.ts';

@@ -90,7 +90,7 @@ export function fenceQuestion(
     const question = `${moved}. If ${claim}, type ${node}:`;
     await session.confirmName(question, node, flags.confirm, { warnings: [...warnings, risk] }).catch((cause) => {
       if (!hasCode(cause, 'CONFIRMATION_NEEDED')) throw cause;
-      const text = `nothing proves that ${node} is off, and --yes is no evidence: ${risk}`;
+      const text = `nothing proves that ${node} is off, and --yes does not confirm it: ${risk}`;
       throw new QuorateError('CONFIRMATION_NEEDED', text, { hint: confirmHint(node) });
     });
   };

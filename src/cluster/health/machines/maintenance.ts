@@ -3,11 +3,7 @@
 import { findByName } from '../../../core/per-object.ts';
 import { ifPresent } from '../../../core/reading.ts';
 import { abbreviateNames } from '../../../core/text.ts';
-import {
-  EXCLUDE_FROM_LOAD_BALANCERS,
-  EXCLUDED_FOR_DRAIN,
-  EXCLUDED_FOR_REBOOT,
-} from '../../../node/kubelet/node-labels.ts';
+import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN } from '../../../node/kubelet/node-labels.ts';
 import { devicesOf } from '../../../spec/settings/fencing.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { confirmFenceCommand, fencedBootOf, isFenced } from '../../fencing/fence.ts';
@@ -15,7 +11,6 @@ import type { Cover } from '../../fencing/fence-watcher.ts';
 import type { Finding } from '../../findings/finding.ts';
 import type { Observation, ObservedMachine } from '../../observed.ts';
 import type { ObservedNode } from '../../observed-kube.ts';
-import { unfinishedWords } from '../../view/run.ts';
 
 const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
 const FENCE_PAGE = 'docs/guides/fence.md';
@@ -29,7 +24,7 @@ export function maintenanceNotes(spec: ClusterSpec, observed: Observation): read
     if (node === undefined || machine === undefined) return [];
     const hasNoSwitch = ssh !== undefined && devicesOf(spec, name).length === 0 && spec.powerOffCommand === undefined;
     const needsPerson = hasNoSwitch || cover?.unfenceable.includes(name) === true;
-    return [...fenceNotes(node, machine, needsPerson), ...unfinishedReboot(node, observed), ...withdrawnRoutes(node)];
+    return [...fenceNotes(node, machine, needsPerson), ...withdrawnRoutes(node)];
   });
   return [...ofNodes, ...(cover ? failedChecks(cover) : []), ...requiredReboots(spec, observed)];
 }
@@ -56,21 +51,6 @@ function requiredReboots(spec: ClusterSpec, { machines }: Observation): readonly
     command: 'quorate machine reboot --if-required',
     more: REBOOT_PAGE,
   }));
-}
-
-function unfinishedReboot({ name, labels }: ObservedNode, observed: Observation): readonly Finding[] {
-  if (labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_REBOOT) return [];
-  const title = `${name} is out of service: its reboot ${unfinishedWords(observed)}`;
-  return [
-    {
-      id: 'reboot-unfinished',
-      severity: 'risk',
-      where: name,
-      title,
-      command: `quorate machine reboot ${name}`,
-      more: REBOOT_PAGE,
-    },
-  ];
 }
 
 /** kubectl uncordon leaves the label. */

@@ -53,16 +53,17 @@ function troubleOf(picture: ClusterState): string | undefined {
   ];
   if (down.length > 0) return down.length === 1 ? `${down[0]?.name} is down` : `${down.length} machines are down`;
   if (assessment?.isDown) return 'a workload is down';
-  if (status.run?.state === 'interrupted' && isRunLeft(picture)) return 'a run was interrupted';
+  if (isRunLeft(picture)) return 'a run was interrupted';
   if (gravestFault(picture) || status.warnings.length > 0) return 'something has failed';
   if (status.notes.some(({ severity }) => severity === 'blocked')) return 'a workload is blocked';
   if (alerts.some(({ state, severity }) => state === 'firing' && severity === 'critical')) return 'an alert fires';
   return status.undecided === undefined ? undefined : 'a check is undecided';
 }
 
-/** A lock can outlive all that its run has left. */
+/** A lock can outlive all that its run has left, and a mark can outlive the lock. */
 function isRunLeft({ situations, status }: ClusterState): boolean {
-  return situations.some(({ isOfRun }) => isOfRun) || status.notes.some(({ id }) => id === 'run-interrupted');
+  const isNamed = ({ id }: { readonly id: string }) => id === 'run-interrupted';
+  return situations.some(isNamed) || (status.run?.state === 'interrupted' && status.notes.some(isNamed));
 }
 
 function words({ quorum, failover, endpoint, machines }: ClusterState['status']): Omit<HealthVerdict, 'way'> {

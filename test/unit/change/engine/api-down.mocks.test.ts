@@ -1,6 +1,7 @@
 // A run that begins while the API is down: the repair comes first, and what was not confirmed never runs.
 import { beforeAll, expect, it, vi } from 'vitest';
-import { applyPhases } from '../../../../src/change/engine/apply.ts';
+import { PhaseRunner } from '../../../../src/change/engine/apply.ts';
+import { runPhases } from '../../../../src/change/engine/pass.ts';
 import type { Phase } from '../../../../src/change/plan/step.ts';
 import type { Observation } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -22,7 +23,7 @@ beforeAll(async () => {
   down = { ...healthy, kube: unread('no API server is ready') };
 });
 
-async function run(repairs: boolean) {
+async function run(repairs: boolean, first: Observation = down) {
   const ran: string[] = [];
   const steps = (id: string, effect = () => {}) => [
     { id, lane: 'a', title: id, why: 'test', run: async () => void (ran.push(id) && effect()) },
@@ -30,18 +31,31 @@ async function run(repairs: boolean) {
   const needsApi = (id: string): Phase => ({ id, title: id, needs: 'api', plan: () => steps(id) });
   const [early, late] = [needsApi('remove-addon'), needsApi('late')];
   const effect = () => Object.assign(cluster, { now: repairs ? healthy : down });
-  const repair: Phase = { id: 'repair', title: 'repair', startsApi: true, plan: () => steps('repair', effect) };
-  cluster.now = down;
-  const options = { rest: [early, repair, late], unconfirmed: [early, late] };
+  const starter = (id: string): Phase => ({
+    id,
+    title: id,
+    needs: 'best-effort',
+    startsApi: true,
+    plan: () => steps(id, effect),
+  });
+  cluster.now = first;
+  const rest = [early, starter('start'), starter('roll'), late];
   const tools = makeToolbox(spec, () => healthy);
-  return { ran, result: await applyPhases(silentContext(), tools, down, [], options).catch((error) => error) };
+  const scene = { tools, observed: first, plan: { phases: [], rest }, planned: [] };
+  const unconfirmed = first === down ? [early, late] : [late];
+  const runner = new PhaseRunner(tools, first, rest);
+  return { ran, isDone: await runPhases(silentContext(), runner, scene, unconfirmed).catch((error) => error) };
 }
 
-it('repairs the API, and leaves the other phases to a second plan', async () => {
-  expect(await run(true)).toMatchObject({ ran: ['repair'], result: { isUnfinished: true } });
+it('ends the repair as soon as the API is back, and leaves the other phases to a second plan', async () => {
+  expect(await run(true)).toEqual({ ran: ['start'], isDone: false });
 });
 
-it('fails with the reason if the API stays down', async () => {
-  const result = { code: 'WAIT_TIMED_OUT', message: expect.stringContaining('no API server is ready') };
-  expect(await run(false)).toMatchObject({ ran: ['repair'], result });
+it('tries every repair, and fails with the reason if the API stays down', async () => {
+  const isDone = { code: 'WAIT_TIMED_OUT', message: expect.stringContaining('no API server is ready') };
+  expect(await run(false)).toMatchObject({ ran: ['start', 'roll'], isDone });
+});
+
+it('with a working API, keeps the order, and stops before the first phase that was not confirmed', async () => {
+  expect(await run(true, healthy)).toEqual({ ran: ['remove-addon', 'start', 'roll'], isDone: false });
 });

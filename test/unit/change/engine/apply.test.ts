@@ -31,7 +31,7 @@ describe('applying phases', () => {
     };
     const steps = [step('a', '1', slow('a1')), step('b', '1', slow('b1')), step('a', '2', slow('a2'))];
     const result = await applyPhases(silentContext(), tools, observed, [phase('p', () => steps)]);
-    expect(result.steps).toBe(3);
+    expect(result.ran.size).toBe(3);
     expect(log.slice(0, 2)).toEqual(['a1…', 'b1…']);
     expect(log.indexOf('a2…')).toBeGreaterThan(log.indexOf('a1'));
   });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replaceOldAddresses, restartMovedPods } from '../../../../src/backup/restore/addresses.ts';
-import { planOf } from '../../../../src/change/engine/change-cluster.ts';
-import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { makePlan, planOf } from '../../../../src/change/engine/plan.ts';
 import { holdsNodeAddress } from '../../../../src/change/move/pods.ts';
 import { moveWarnings } from '../../../../src/change/move/warnings.ts';
 import { whyBooting } from '../../../../src/change/open/await-boot.ts';

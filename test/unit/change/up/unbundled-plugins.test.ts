@@ -5,7 +5,7 @@ import type { BundleOpener } from '../../../../src/artifacts/bundle/open.ts';
 import { type FileKey, fileKey, type Origin, relativePath, storeInCache } from '../../../../src/artifacts/cache.ts';
 import { requiredArtifacts } from '../../../../src/artifacts/catalog.ts';
 import { forArch } from '../../../../src/artifacts/platform.ts';
-import { planOf } from '../../../../src/change/engine/change-cluster.ts';
+import { planOf } from '../../../../src/change/engine/plan.ts';
 import { nodesWithUnbundledPlugins, unbundledPluginNotes } from '../../../../src/change/up/unbundled-plugins.ts';
 import { upPlan } from '../../../../src/change/up/up-plan.ts';
 import { noteOf } from '../../../../src/cluster/findings/views.ts';

@@ -5,8 +5,9 @@ import { endArrivals, keepSource, switchVolumes } from '../../../../src/change/v
 import { onSite } from '../../../../src/change/volumes/move/host.ts';
 import { clearTheWay } from '../../../../src/change/volumes/move/outdated.ts';
 import { readReplacements } from '../../../../src/change/volumes/move/plan.ts';
-import { type Move, removeMove, writeMove } from '../../../../src/change/volumes/move/record.ts';
+import { removeMove, writeMove } from '../../../../src/change/volumes/move/record.ts';
 import type { Observed } from '../../../../src/cluster/observed.ts';
+import type { Move } from '../../../../src/cluster/volumes/move-progress.ts';
 import { toClaimedVolume } from '../../../../src/cluster/volumes/volumes.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';

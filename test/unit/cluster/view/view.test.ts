@@ -1,7 +1,7 @@
 // Where a machine stands, for every combination that an observation can show.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { refuseImpossibleChanges } from '../../../../src/change/engine/guards/guard.ts';
+import { checkGuards } from '../../../../src/change/engine/guards/guard.ts';
 import { startControlPlane } from '../../../../src/change/up/start-control-plane.ts';
 import type { ObservedMember } from '../../../../src/cluster/etcd/types.ts';
 import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
@@ -103,7 +103,7 @@ describe('the stage of a member', () => {
     const kube = unread(new QuorateError('API_UNREACHABLE', 'no API server is ready'));
     const observed = { ...EMPTY_OBSERVATION, machines, kube, stored: { copies: [] } } as unknown as Seen;
     const withNodeLocal = { ...spec, loadBalancer: { ...spec.loadBalancer, nodeLocal: true } };
-    refuseImpossibleChanges(withNodeLocal, observed, [startControlPlane]);
+    checkGuards('planning', { spec: withNodeLocal, observed, phases: [startControlPlane], mode: 'normal' });
     expect(() => startControlPlane.plan(spec, observed)).toThrow(/^no control plane can be reached.*No route to host/s);
   });
 

@@ -1,7 +1,7 @@
 // What is left of drills is undone, wherever it ended.
 import { expect, it } from 'vitest';
+import type { OutstandingFault } from '../../../../src/cluster/observe/drill-faults.ts';
 import { healOutstanding } from '../../../../src/drills/running/healing.ts';
-import type { OutstandingFault } from '../../../../src/drills/storage/fault-journal.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';

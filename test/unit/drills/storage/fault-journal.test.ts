@@ -1,12 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import {
-  forgetFaults,
-  forgetTargets,
-  type OutstandingFault,
-  openFaultJournal,
-} from '../../../../src/drills/storage/fault-journal.ts';
+import type { OutstandingFault } from '../../../../src/cluster/observe/drill-faults.ts';
+import { forgetFaults, forgetTargets, openFaultJournal } from '../../../../src/drills/storage/fault-journal.ts';
 import { runIds } from '../../../../src/drills/storage/store.ts';
 import { useDirectory } from '../../../helpers/system/directory.ts';
 

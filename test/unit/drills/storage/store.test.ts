@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { clusterDrillsDir } from '../../../../src/core/files/paths.ts';
 import { processIdentity } from '../../../../src/core/processes/process.ts';
 import {
-  clusterDrillsDir,
   createRun,
   findRun,
   KEPT_RUNS,

@@ -30,7 +30,9 @@ describe('runbooks', () => {
   it.each(RUNBOOKS.filter((page) => !isPointer(page)))(
     '$path has the parts that people on call look for',
     ({ text }) => {
-      expect(text.split('\n').slice(2, 4).join(' ')).toContain('(README.md#where-to-run-commands)');
+      const lines = text.split('\n');
+      const title = lines.findIndex((line) => line.startsWith('# '));
+      expect(lines.slice(title + 2, title + 4).join(' ')).toContain('(README.md#where-to-run-commands)');
       const parts = [...text.matchAll(/^## (.+)$/gm)].map(([, title = '']) => title);
       expect(parts.slice(0, 5)).toEqual(['Symptoms', 'Fix', 'Done when', 'If it does not work', 'Data loss']);
     },

@@ -7,9 +7,9 @@ import {
   type RebootRequest,
   rebootPhases,
 } from '../../../../../src/change/power/reboot/reboot-machines.ts';
-import { REBOOTS } from '../../../../../src/change/power/reboot/reboot-progress.ts';
 import { renderReboots } from '../../../../../src/cli/commands/machine/reboot.ts';
 import { parseNextBoot } from '../../../../../src/cluster/machines/next-boot.ts';
+import { REBOOTS } from '../../../../../src/cluster/nodes/reboot-progress.ts';
 import { PLAIN_THEME } from '../../../../../src/core/terminal/theme.ts';
 import { parseUpgrades } from '../../../../../src/machines/apt/upgrade.ts';
 import { podOn } from '../../../../helpers/api/pod-on.ts';

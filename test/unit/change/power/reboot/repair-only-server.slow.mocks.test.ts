@@ -2,8 +2,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { restartHeldNode } from '../../../../../src/change/power/reboot/finish-repair.ts';
 import { chooseReboots, rebootPhases } from '../../../../../src/change/power/reboot/reboot-machines.ts';
-import { REBOOTS } from '../../../../../src/change/power/reboot/reboot-progress.ts';
 import { findHeldServers } from '../../../../../src/change/power/reboot/restart-held-node.ts';
+import { REBOOTS } from '../../../../../src/cluster/nodes/reboot-progress.ts';
 import { QuorateError } from '../../../../../src/core/errors.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
 import { healthyCluster } from '../../../../helpers/observed.ts';

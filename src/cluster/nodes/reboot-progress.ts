@@ -1,6 +1,6 @@
 // The progress of `quorate machine reboot`. It exists only while a run is unfinished.
 import * as z from 'zod';
-import { type ProgressMap, progressMap } from '../../../cluster/kube/progress-map.ts';
+import { type ProgressMap, progressMap, REBOOT_MAP } from '../kube/progress-map.ts';
 
 const entry = z.object({
   stage: z.enum(['waiting', 'started', 'done']),
@@ -21,4 +21,4 @@ const entry = z.object({
 export type RebootEntry = z.infer<typeof entry>;
 export type RebootProgress = ReadonlyMap<string, RebootEntry>;
 
-export const REBOOTS: ProgressMap<RebootEntry> = progressMap('quorate-reboot', 'the progress of reboots', entry);
+export const REBOOTS: ProgressMap<RebootEntry> = progressMap(REBOOT_MAP, 'the progress of reboots', entry);
