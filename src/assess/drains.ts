@@ -41,9 +41,9 @@ const clusters = new WeakMap<KubeClient, Promise<Cluster>>();
 
 /** Throws unless it has the nodes, the pods and the Services. */
 export async function readRecording(ctx: Context, kube: KubeClient): Promise<Recording> {
-  const timeout = scaledTimeout(DEADLINE_MS);
+  using timeout = scaledTimeout(DEADLINE_MS);
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, timeout.signal]) };
-  const recording = await recordCluster(own, async () => kube).finally(timeout.end);
+  const recording = await recordCluster(own, async () => kube);
   for (const kind of ['nodes', 'pods', 'services'] as const) {
     const listed = recording.objects[kind];
     if (!listed?.seen) throw new Error(`could not list ${kind}: ${listed?.detail}`);

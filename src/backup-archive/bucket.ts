@@ -74,7 +74,7 @@ async function rclone(
   args: readonly string[],
   options: ExecOptions = {},
 ): Promise<ExecResult> {
-  const files = await createScratchDir(workDir(), 'bucket');
+  await using files = await createScratchDir(workDir(), 'bucket');
   try {
     const env = rcloneEnvironment(await plainFiles(ctx, s3, files.path));
     return await runCommand(ctx, ['rclone', ...limits(), ...args], { timeoutMs: LIST_TIMEOUT_MS, ...options, env });
@@ -95,8 +95,6 @@ async function rclone(
       hint,
       cause: error,
     });
-  } finally {
-    await files.remove();
   }
 }
 
@@ -145,29 +143,25 @@ export function rcloneErrorReason(text: string): { readonly reason: string; read
 }
 
 export async function listBucket(ctx: Context, s3: S3Spec, cluster: string): Promise<readonly ListedArchive[]> {
-  const scratch = await createScratchDir(workDir(), 'labels');
-  try {
-    const labels = join(scratch.path, 'labels');
-    await mkdir(labels);
-    const only = (suffix: string) => ['--include', `/${archiveGlob(cluster)}${suffix}`];
-    const format = ['--files-only', '--format', 'sp', '--separator', ' '];
-    const { stdout } = await rclone(ctx, s3, ['lsf', remoteOf(s3), ...format, ...ARCHIVE_SUFFIXES.flatMap(only)]);
-    await rclone(ctx, s3, ['copy', remoteOf(s3), labels, '--max-depth', '1', ...only(LABEL_SUFFIX)]);
-    const sizes = new Map(
-      stdout.split('\n').map((line) => [withoutSuffix(line.slice(line.indexOf(' ') + 1)), Number.parseInt(line, 10)]),
-    );
-    const listed: ListedArchive[] = [];
-    for (const file of (await readdir(labels)).sort()) {
-      const name = file.slice(0, -LABEL_SUFFIX.length);
-      const sizeBytes = sizes.get(name);
-      if (sizeBytes !== undefined) {
-        listed.push({ name, sizeBytes, label: await readFile(join(labels, file), 'utf8') });
-      }
+  await using scratch = await createScratchDir(workDir(), 'labels');
+  const labels = join(scratch.path, 'labels');
+  await mkdir(labels);
+  const only = (suffix: string) => ['--include', `/${archiveGlob(cluster)}${suffix}`];
+  const format = ['--files-only', '--format', 'sp', '--separator', ' '];
+  const { stdout } = await rclone(ctx, s3, ['lsf', remoteOf(s3), ...format, ...ARCHIVE_SUFFIXES.flatMap(only)]);
+  await rclone(ctx, s3, ['copy', remoteOf(s3), labels, '--max-depth', '1', ...only(LABEL_SUFFIX)]);
+  const sizes = new Map(
+    stdout.split('\n').map((line) => [withoutSuffix(line.slice(line.indexOf(' ') + 1)), Number.parseInt(line, 10)]),
+  );
+  const listed: ListedArchive[] = [];
+  for (const file of (await readdir(labels)).sort()) {
+    const name = file.slice(0, -LABEL_SUFFIX.length);
+    const sizeBytes = sizes.get(name);
+    if (sizeBytes !== undefined) {
+      listed.push({ name, sizeBytes, label: await readFile(join(labels, file), 'utf8') });
     }
-    return listed;
-  } finally {
-    await scratch.remove();
   }
+  return listed;
 }
 
 /** CLUSTER-20261121T114500Z-MACHINE. Names of clusters contain no special character. */

@@ -21,19 +21,15 @@ export async function readSnapshotKeys<T>(
   prefixes: readonly string[],
   reduce: (key: string, value: Buffer) => T,
 ): Promise<ReadonlyMap<string, T>> {
-  const file = await open(path);
-  try {
-    const found = new Map<string, T>();
-    for await (const [revision, record] of revisionsIn(file)) {
-      const key = protobufText(record, 1);
-      if (!prefixes.some((prefix) => key.startsWith(prefix))) continue;
-      if (revision.length === TOMBSTONE_BYTES) found.delete(key);
-      else found.set(key, reduce(key, Buffer.concat(protobufFields(record, 5))));
-    }
-    return found;
-  } finally {
-    await file.close();
+  await using file = await open(path);
+  const found = new Map<string, T>();
+  for await (const [revision, record] of revisionsIn(file)) {
+    const key = protobufText(record, 1);
+    if (!prefixes.some((prefix) => key.startsWith(prefix))) continue;
+    if (revision.length === TOMBSTONE_BYTES) found.delete(key);
+    else found.set(key, reduce(key, Buffer.concat(protobufFields(record, 5))));
   }
+  return found;
 }
 
 async function read(file: FileHandle, position: number, length: number): Promise<Buffer> {

@@ -71,26 +71,22 @@ export async function withOpenBackup<T>(
   { isOfAnyCluster = false } = {},
 ): Promise<T> {
   const cluster = (isOfAnyCluster ? found.label?.cluster : undefined) ?? fleet.spec.name;
-  const scratch = await createScratchDir(workDir(), 'fetched');
+  await using scratch = await createScratchDir(workDir(), 'fetched');
+  const path = 'path' in found ? found.path : await fetchArchive(ctx, fleet, found, scratch.path);
+  const keys = await keysFor(ctx, fleet, cluster, found.label, keyFiles);
+  const etcdutl = await etcdutlFor(ctx, fleet.spec, found.label, bundle);
+  // Any etcdutl can check a snapshot. For a kubeadm cluster, rehearsal and restore judge the version themselves.
+  const etcdVersion = isFromKubeadm(fleet.spec, found.label) ? undefined : etcdutl.version.replace(/^v/, '');
+  const archive = await openArchive(ctx, path, {
+    ...keys,
+    etcdutl: etcdutl.path,
+    workDir: workDir(),
+    expected: isOfAnyCluster ? {} : { cluster, etcdVersion },
+  });
   try {
-    const path = 'path' in found ? found.path : await fetchArchive(ctx, fleet, found, scratch.path);
-    const keys = await keysFor(ctx, fleet, cluster, found.label, keyFiles);
-    const etcdutl = await etcdutlFor(ctx, fleet.spec, found.label, bundle);
-    // Any etcdutl can check a snapshot. For a kubeadm cluster, rehearsal and restore judge the version themselves.
-    const etcdVersion = isFromKubeadm(fleet.spec, found.label) ? undefined : etcdutl.version.replace(/^v/, '');
-    const archive = await openArchive(ctx, path, {
-      ...keys,
-      etcdutl: etcdutl.path,
-      workDir: workDir(),
-      expected: isOfAnyCluster ? {} : { cluster, etcdVersion },
-    });
-    try {
-      return await work({ ...archive, keys: { identities: archive.identities, created: keys.created } });
-    } finally {
-      await archive.close();
-    }
+    return await work({ ...archive, keys: { identities: archive.identities, created: keys.created } });
   } finally {
-    await scratch.remove();
+    await archive.close();
   }
 }
 

@@ -31,10 +31,10 @@ export function handleSignals(handlers: SignalHandlers): () => void {
 }
 
 /** For commands that run until Ctrl-C, and say nothing about it. */
-export function abortOnSignals(): { readonly signal: AbortSignal; readonly remove: () => void } {
+export function abortOnSignals(): Disposable & { readonly signal: AbortSignal } {
   const controller = new AbortController();
   const abort = (reason: QuorateError) => controller.abort(reason);
-  return { signal: controller.signal, remove: handleSignals({ abort, say: () => {}, restore: () => {} }) };
+  return { signal: controller.signal, [Symbol.dispose]: handleSignals({ abort, say: () => {}, restore: () => {} }) };
 }
 
 /** For commands that hand the terminal to another program, which gets Ctrl-C. Returns a function that undoes it. */

@@ -60,14 +60,10 @@ async function isDirectory(path: string): Promise<boolean> {
 
 async function isSavedPlan(path: string): Promise<boolean> {
   // Reading from a pipe would take those bytes away. A file that cannot be opened is reported when it is read.
-  const file = (await stat(path)).isFile() ? await open(path).catch(() => undefined) : undefined;
+  await using file = (await stat(path)).isFile() ? await open(path).catch(() => undefined) : undefined;
   if (file === undefined) return false;
-  try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(PLAN_MARK.length), 0, PLAN_MARK.length);
-    return buffer.subarray(0, bytesRead).toString('latin1') === PLAN_MARK;
-  } finally {
-    await file.close();
-  }
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(PLAN_MARK.length), 0, PLAN_MARK.length);
+  return buffer.subarray(0, bytesRead).toString('latin1') === PLAN_MARK;
 }
 
 async function runTerraform(

@@ -61,6 +61,8 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): error i
 /** Turns any thrown value into a QuorateError; unknown ones become INTERNAL. */
 export function toQuorateError(error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;
+  // The cleanup of a `using` has failed too. The first error is the cause.
+  if (error instanceof SuppressedError) return toQuorateError(error.suppressed);
   const isFull = (error as { code?: unknown } | null)?.code === 'ENOSPC';
   return new QuorateError(isFull ? 'DISK_FULL' : 'INTERNAL', messageOf(error), { cause: error });
 }

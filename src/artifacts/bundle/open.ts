@@ -141,15 +141,11 @@ const ELF_MACHINES: Readonly<Record<number, string>> = { 62: 'amd64', 183: 'arm6
 
 /** The architecture of a binary. Undefined if the file is not an ELF binary. */
 async function architectureOf(path: string): Promise<string | undefined> {
-  const file = await open(path, 'r');
-  try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(20), 0, 20, 0);
-    if (bytesRead < 20 || buffer.toString('latin1', 0, 4) !== '\x7fELF') return undefined;
-    const machine = buffer[5] === 2 ? buffer.readUInt16BE(18) : buffer.readUInt16LE(18);
-    return ELF_MACHINES[machine] ?? `another architecture (ELF machine ${machine})`;
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'r');
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(20), 0, 20, 0);
+  if (bytesRead < 20 || buffer.toString('latin1', 0, 4) !== '\x7fELF') return undefined;
+  const machine = buffer[5] === 2 ? buffer.readUInt16BE(18) : buffer.readUInt16LE(18);
+  return ELF_MACHINES[machine] ?? `another architecture (ELF machine ${machine})`;
 }
 
 /** Reads every file. Throws ARTIFACT_CORRUPT with all changed files. */

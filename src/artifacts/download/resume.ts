@@ -143,21 +143,17 @@ async function append(
   start: number,
   onBytes: (bytes: number) => void,
 ): Promise<number> {
-  const file = await mapDiskFullError(path, async () => {
+  await using file = await mapDiskFullError(path, async () => {
     await mkdir(dirname(path), { recursive: true });
     return await open(path, start === 0 ? 'w' : 'a');
   });
   let written = start;
-  try {
-    for await (const chunk of chunks) {
-      await mapDiskFullError(path, () => file.writeFile(chunk));
-      written += chunk.length;
-      onBytes(written);
-    }
-    return written;
-  } finally {
-    await file.close();
+  for await (const chunk of chunks) {
+    await mapDiskFullError(path, () => file.writeFile(chunk));
+    written += chunk.length;
+    onBytes(written);
   }
+  return written;
 }
 
 async function sizeOf(path: string): Promise<number> {

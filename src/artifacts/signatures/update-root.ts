@@ -1,5 +1,5 @@
 // Gets Sigstore's current trust root by The Update Framework (TUF), starting from the built-in keys.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TrustedRoot } from '@sigstore/protobuf-specs';
@@ -20,22 +20,19 @@ export function currentTrustedRoot(ctx: Context, network: ReleaseNetwork): Promi
 
 /** Nothing is kept: the cache records the signer of a download, so the root is seldom needed twice. */
 async function download(ctx: Context, network: ReleaseNetwork): Promise<TrustedRoot> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-tuf-'));
-  try {
-    await writeFile(join(directory, 'root.json'), tufRoot());
-    const updater = new Updater({
-      metadataBaseUrl: TUF_REPOSITORY,
-      targetBaseUrl: `${TUF_REPOSITORY}/targets`,
-      metadataDir: directory,
-      fetcher: new NetworkFetcher(ctx, network),
-    });
-    const target = await updater.getTargetInfo(TRUSTED_ROOT_FILE);
-    if (target === undefined) throw new Error(`it has no ${TRUSTED_ROOT_FILE}`);
-    const path = await updater.downloadTarget(target, join(directory, TRUSTED_ROOT_FILE));
-    return TrustedRoot.fromJSON(JSON.parse(await readFile(path, 'utf8')));
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  await using scratch = await mkdtempDisposable(join(tmpdir(), 'quorate-tuf-'));
+  const directory = scratch.path;
+  await writeFile(join(directory, 'root.json'), tufRoot());
+  const updater = new Updater({
+    metadataBaseUrl: TUF_REPOSITORY,
+    targetBaseUrl: `${TUF_REPOSITORY}/targets`,
+    metadataDir: directory,
+    fetcher: new NetworkFetcher(ctx, network),
+  });
+  const target = await updater.getTargetInfo(TRUSTED_ROOT_FILE);
+  if (target === undefined) throw new Error(`it has no ${TRUSTED_ROOT_FILE}`);
+  const path = await updater.downloadTarget(target, join(directory, TRUSTED_ROOT_FILE));
+  return TrustedRoot.fromJSON(JSON.parse(await readFile(path, 'utf8')));
 }
 
 /** Uses the proxy, CAs and retries of all other downloads. */

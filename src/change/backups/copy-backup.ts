@@ -114,12 +114,8 @@ async function copyTo(ctx: Context, fleet: Fleet, original: Original, place: str
   const args = [directory, label.archive, `${label.sizeBytes}`];
   const isPresent = (await runScript(ctx, remote, PREPARE_COPY_SCRIPT, args)).stdout.trim() === 'present';
   if (!isPresent) {
-    const scratch = await createScratchDir(workDir(), 'copied');
-    try {
-      await remote.upload(ctx, await fetchArchive(ctx, fleet, original, scratch.path), path, 0o600);
-    } finally {
-      await scratch.remove();
-    }
+    await using scratch = await createScratchDir(workDir(), 'copied');
+    await remote.upload(ctx, await fetchArchive(ctx, fleet, original, scratch.path), path, 0o600);
   }
   if (!(await isIntactOn(ctx, fleet, original, place))) {
     if (!isPresent) await remote.exec(ctx, ['rm', '-f', '--', path]);

@@ -48,20 +48,16 @@ async function runAgent(ctx: Context, spec: ClusterSpec, device: FenceDevice, ac
   const given = Object.entries(device.options)
     .filter(([name, value]) => !(known.get(name) && FALSE.test(value)))
     .map(([name, value]) => `${name}=${name === 'identity_file' ? entryPath(spec, value) : value}`);
-  const scratch = await createScratchDir(workDir(), 'fence');
-  try {
-    const { lines, env } = await passwordInput(ctx, spec, device, known, scratch.path);
-    const stdin = [...given, ...lines, `action=${action}`, ''].join('\n');
-    const options = { stdin, env: { ...AGENT_ENV, ...env }, allowFailure: true, timeoutMs: DEADLINE_MS[action] };
-    const { exitCode, stdout, stderr } = await sessionsOf(device, known).use(ctx, () =>
-      runCommand(ctx, [program], options),
-    );
-    const errors = [...stderr.matchAll(/ERROR: (.+)/g)].map(([, text]) => text);
-    const said = errors[0] ?? (lastLine(stderr) || lastLine(stdout) || `exit code ${exitCode}`);
-    return { exitCode, stdout, failure: deviceError(device, `failed: ${ctx.redactor.redact(said)}`) };
-  } finally {
-    await scratch.remove();
-  }
+  await using scratch = await createScratchDir(workDir(), 'fence');
+  const { lines, env } = await passwordInput(ctx, spec, device, known, scratch.path);
+  const stdin = [...given, ...lines, `action=${action}`, ''].join('\n');
+  const options = { stdin, env: { ...AGENT_ENV, ...env }, allowFailure: true, timeoutMs: DEADLINE_MS[action] };
+  const { exitCode, stdout, stderr } = await sessionsOf(device, known).use(ctx, () =>
+    runCommand(ctx, [program], options),
+  );
+  const errors = [...stderr.matchAll(/ERROR: (.+)/g)].map(([, text]) => text);
+  const said = errors[0] ?? (lastLine(stderr) || lastLine(stdout) || `exit code ${exitCode}`);
+  return { exitCode, stdout, failure: deviceError(device, `failed: ${ctx.redactor.redact(said)}`) };
 }
 
 const sessions = new Map<string, Semaphore>();

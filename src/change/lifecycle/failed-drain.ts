@@ -36,7 +36,7 @@ export async function cleanUpDrain(
     ? !hasCode(ctx.signal.reason, 'LOCKED')
     : toQuorateError(error).family !== 'connect';
   if (!isOver || !tools.run.cordons.has(node)) return;
-  const timeout = scaledTimeout(CLEANUP_MS);
+  using timeout = scaledTimeout(CLEANUP_MS);
   const own = { ...ctx, signal: timeout.signal };
   try {
     const calm = await outlivingRun(own, tools);
@@ -53,8 +53,6 @@ export async function cleanUpDrain(
       : AWAITED.write(kube, { [node]: { ...entry, isUndone: true } }));
   } catch (failure) {
     ctx.emit('warning', { text: `could not clean up after the drain of ${node}: ${messageOf(failure)}` });
-  } finally {
-    timeout.end();
   }
 }
 

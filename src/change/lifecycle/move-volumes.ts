@@ -1,4 +1,6 @@
 // Moves the local volumes of a node to others, with their pods. ADR 0039.
+
+import type { Move } from '../../cluster/volumes/move-progress.ts';
 import type { Context } from '../../core/context.ts';
 import { amended, hasCode, messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -24,7 +26,7 @@ import {
   readReplacements,
   whyUnschedulable,
 } from '../volumes/move/plan.ts';
-import { claimsText, type Move, movedVolumes, readMoves, removeMove, writeMove } from '../volumes/move/record.ts';
+import { claimsText, movedVolumes, readMoves, removeMove, writeMove } from '../volumes/move/record.ts';
 import { Transfer } from '../volumes/move/transfer.ts';
 import { usesVolumes } from '../volumes/move/users.ts';
 import { outlivingRun } from './failed-drain.ts';
@@ -127,7 +129,7 @@ async function copy(
 
 /** Also works after --timeout and Ctrl-C. Never throws. */
 async function rollBack(ctx: Context, tools: Toolbox, move: Move, transfer: Transfer): Promise<void> {
-  const timeout = scaledTimeout(CLEANUP_MS);
+  using timeout = scaledTimeout(CLEANUP_MS);
   const own = { ...ctx, signal: timeout.signal };
   try {
     const calm = await outlivingRun(own, tools);
@@ -142,7 +144,5 @@ async function rollBack(ctx: Context, tools: Toolbox, move: Move, transfer: Tran
     ctx.emit('warning', {
       text: `could not clean up after the move from ${move.source}: ${firstLine(messageOf(failure))}`,
     });
-  } finally {
-    timeout.end();
   }
 }

@@ -83,7 +83,7 @@ export async function findKeptData(ctx: Context, fleet: Fleet, names?: readonly 
 
 /** From the API. If that is down, the directories of local-path-provisioner. Throws only ABORTED. */
 export async function findAllVolumes(ctx: Context, fleet: Fleet): Promise<Inventory> {
-  const timeout = scaledTimeout(API_DEADLINE_MS);
+  using timeout = scaledTimeout(API_DEADLINE_MS);
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, timeout.signal]) };
   try {
     const volumes = await readVolumes(await connectKube(own, fleet));
@@ -93,8 +93,6 @@ export async function findAllVolumes(ctx: Context, fleet: Fleet): Promise<Invent
     const { volumes, unseen } = await findDirectories(ctx, fleet);
     const others = unseen.length === 0 ? '' : `, and not those on ${unseen.join(', ')}`;
     return { volumes, warning: `the API does not respond, so only volumes of local-path can be named${others}` };
-  } finally {
-    timeout.end();
   }
 }
 

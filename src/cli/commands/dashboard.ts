@@ -41,7 +41,7 @@ interface Flags {
 
 export async function run(session: Session, { options }: Invocation<Flags>): Promise<number> {
   const { port, bind: address, insecureBind: mayBeReached = false, allowDrills = false, open = false } = options;
-  const stop = abortOnSignals();
+  using stop = abortOnSignals();
   const signal = AbortSignal.any([session.ctx.signal, stop.signal]);
   const start = () => watchUntilFirstSample(session, stop.signal);
   try {
@@ -55,8 +55,6 @@ export async function run(session: Session, { options }: Invocation<Flags>): Pro
     await served.close();
   } catch (error) {
     if (!stop.signal.aborted) throw error;
-  } finally {
-    stop.remove();
   }
   return 0;
 }

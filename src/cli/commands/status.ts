@@ -138,7 +138,7 @@ function partialStatus(spec: ClusterSpec, reading: PartialReading, render: typeo
 }
 
 async function watch(session: Session): Promise<number> {
-  const stop = abortOnSignals();
+  using stop = abortOnSignals();
   try {
     const { watchUntilFirstSample } = await import('../waits/first-sample.ts');
     const { showLiveStatus } = await import('../watch.ts');
@@ -147,8 +147,6 @@ async function watch(session: Session): Promise<number> {
     source.close();
   } catch (error) {
     if (!stop.signal.aborted) throw error;
-  } finally {
-    stop.remove();
   }
   return 0;
 }

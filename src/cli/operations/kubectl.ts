@@ -1,5 +1,5 @@
 // Runs kubectl with a kubeconfig that exists only meanwhile.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileKey, lookUpCache } from '../../artifacts/cache.ts';
@@ -20,20 +20,17 @@ export async function runKubectl(
   args: readonly string[],
   { isCached = true } = {},
 ): Promise<number> {
-  const path = await mkdtemp(join(tmpdir(), 'quorate-kubectl-'));
-  try {
-    await writeFile(join(path, 'config'), kubeconfig, { mode: 0o600 });
-    const addresses = [spec.endpoint.host, ...spec.machines.map(({ address }) => address)];
-    const env = {
-      KUBECONFIG: join(path, 'config'),
-      ...(isCached ? {} : { KUBECACHEDIR: path }),
-      ...withoutProxy(addresses),
-    };
-    const argv = [await kubectlPath(spec), ...args];
-    return (await runCommand(ctx, argv, { stdio: 'inherit', allowFailure: true, env })).exitCode;
-  } finally {
-    await rm(path, { recursive: true, force: true });
-  }
+  await using scratch = await mkdtempDisposable(join(tmpdir(), 'quorate-kubectl-'));
+  const path = scratch.path;
+  await writeFile(join(path, 'config'), kubeconfig, { mode: 0o600 });
+  const addresses = [spec.endpoint.host, ...spec.machines.map(({ address }) => address)];
+  const env = {
+    KUBECONFIG: join(path, 'config'),
+    ...(isCached ? {} : { KUBECACHEDIR: path }),
+    ...withoutProxy(addresses),
+  };
+  const argv = [await kubectlPath(spec), ...args];
+  return (await runCommand(ctx, argv, { stdio: 'inherit', allowFailure: true, env })).exitCode;
 }
 
 /** The cached kubectl of the cluster's version, else the kubectl on the PATH. */

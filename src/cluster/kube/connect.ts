@@ -32,13 +32,9 @@ const BRIEF_MS = 8_000;
 
 /** Like connectKube, for an API that may be down or about to be replaced. The client is not shared. */
 export async function connectBriefly(ctx: Context, fleet: Fleet): Promise<KubeClient> {
-  const timeout = scaledTimeout(BRIEF_MS);
+  using timeout = scaledTimeout(BRIEF_MS);
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, timeout.signal]) };
-  try {
-    return await connectWith(own, fleet, await readOperatorKubeconfig(own, fleet));
-  } finally {
-    timeout.end();
-  }
+  return await connectWith(own, fleet, await readOperatorKubeconfig(own, fleet));
 }
 
 /**

@@ -128,7 +128,7 @@ export async function createTransport(
     isMultiplexed,
     send: renewing(target.plugin, async (path, request = {}) => {
       const options = { ...(await optionsFor(target, path, request)), agent };
-      const limit = scaledTimeout(request.timeoutMs ?? TIMEOUT_MS);
+      using limit = scaledTimeout(request.timeoutMs ?? TIMEOUT_MS);
       const signals = [...(request.signal ? [request.signal] : []), limit.signal, ...probeSignals()];
       const payload = request.body === undefined ? undefined : JSON.stringify(request.body);
       const attempt = (number: number): Promise<ApiResponse> => {
@@ -144,11 +144,7 @@ export async function createTransport(
           return isSafe && connections !== 'new' && number < ATTEMPTS ? attempt(number + 1) : Promise.reject(error);
         });
       };
-      try {
-        return await attempt(1);
-      } finally {
-        limit.end();
-      }
+      return await attempt(1);
     }),
     upgrade: async (path) => {
       const options = { ...(await optionsFor(target, path, {})), agent };

@@ -88,7 +88,7 @@ export async function withHardwareReports(
 /** Empty if the command fails. The deadline includes the login, which may hang with the disk. Throws only ABORTED. */
 export async function outputOf(ctx: Context, fleet: Fleet, name: string, argv: readonly string[]): Promise<string> {
   throwIfAborted(ctx);
-  const deadline = scaledTimeout(COMMAND_MS);
+  using deadline = scaledTimeout(COMMAND_MS);
   try {
     const { stdout } = await withOwnSignal([ctx.signal, deadline.signal], (signal) =>
       fleet.machine(name).exec({ ...ctx, signal }, argv, { timeoutMs: COMMAND_MS }),
@@ -97,7 +97,5 @@ export async function outputOf(ctx: Context, fleet: Fleet, name: string, argv: r
   } catch {
     throwIfAborted(ctx);
     return '';
-  } finally {
-    deadline.end();
   }
 }

@@ -19,7 +19,7 @@ const NODES_AT_ONCE = 3;
 
 /** Undefined if it works. Throws API_UNREACHABLE, ABORTED. */
 export async function kubeletError(ctx: Context, kube: KubeClient, node: string): Promise<string | undefined> {
-  const timeout = scaledTimeout(TIMEOUT_MS);
+  using timeout = scaledTimeout(TIMEOUT_MS);
   const signal = AbortSignal.any([ctx.signal, timeout.signal]);
   try {
     const path = `/api/v1/nodes/${node}/proxy/healthz`;
@@ -35,8 +35,6 @@ export async function kubeletError(ctx: Context, kube: KubeClient, node: string)
     throwIfAborted(ctx);
     if (timeout.signal.aborted) return 'no response at the address of its Node';
     throw error;
-  } finally {
-    timeout.end();
   }
 }
 

@@ -1,6 +1,6 @@
 // Private temporary directories. If a process is killed, the next one removes its directories and programs.
 import { randomBytes } from 'node:crypto';
-import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { type DisposableTempDir, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isProcessAlive, parseStat, processIdentity } from '../processes/process.ts';
 import { scaled } from '../time/time-factor.ts';
@@ -16,10 +16,7 @@ const KILL_POLL_MS = 20;
  * Creates a directory below `parent` with mode 0700. First removes what dead processes left there under the same
  * `kind` (a word). The name contains the owner, so the directory is never unowned. `remove` is idempotent.
  */
-export async function createScratchDir(
-  parent: string,
-  kind: string,
-): Promise<{ readonly path: string; readonly remove: () => Promise<void> }> {
+export async function createScratchDir(parent: string, kind: string): Promise<DisposableTempDir> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
   await removeStaleScratchDirs(parent, kind);
   const { pid, startTicks, bootId, pidNamespace } = await processIdentity(process.pid);
@@ -27,7 +24,8 @@ export async function createScratchDir(
   const name = [kind, pid, startTicks, bootId, namespace, randomBytes(4).toString('hex')].join('.');
   const path = join(parent, name);
   await mkdir(path, { mode: 0o700 });
-  return { path, remove: () => rm(path, { recursive: true, force: true }) };
+  const remove = () => rm(path, { recursive: true, force: true });
+  return { path, remove, [Symbol.asyncDispose]: remove };
 }
 
 /** Removes the directories of dead processes. Without `kind`: of every kind. */

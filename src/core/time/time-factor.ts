@@ -64,7 +64,9 @@ const PARTS = 20;
  * intervals, and pending data is read between them. `end` cancels it. Not AbortSignal.timeout, which Node.js garbage
  * collects inside AbortSignal.any.
  */
-export function scaledTimeout(timeout: Timeout): { readonly signal: AbortSignal; readonly end: () => void } {
+export function scaledTimeout(
+  timeout: Timeout,
+): Disposable & { readonly signal: AbortSignal; readonly end: () => void } {
   const controller = new AbortController();
   const partMs = scaled(timeout) / PARTS;
   let left = PARTS;
@@ -77,7 +79,8 @@ export function scaledTimeout(timeout: Timeout): { readonly signal: AbortSignal;
     }, partMs).unref();
   };
   wait();
-  return { signal: controller.signal, end: () => clearTimeout(timer) };
+  const end = () => clearTimeout(timer);
+  return { signal: controller.signal, end, [Symbol.dispose]: end };
 }
 
 /** A scaledTimeout that nobody cancels. */

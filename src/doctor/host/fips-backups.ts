@@ -11,8 +11,8 @@ export const fipsBackupsCheck: HostCheck = {
   title: 'openssl decrypts FIPS backups',
   run: async (ctx, { spec }) => {
     if (cipherNameOf(spec) !== 'cms') return skipped('the cluster does not use fips');
-    const scratch = await createScratchDir(workDir(), 'openssl');
-    const problem = await opensslProblem(ctx, scratch.path).finally(scratch.remove);
+    await using scratch = await createScratchDir(workDir(), 'openssl');
+    const problem = await opensslProblem(ctx, scratch.path);
     return problem === undefined ? ok('it decrypted a sample') : failed(problem.text, problem.fix);
   },
 };

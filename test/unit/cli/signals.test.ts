@@ -4,7 +4,7 @@ import { abortOnSignals, withDefaultSignals } from '../../../src/cli/signals.ts'
 describe('a command that streams output until Ctrl-C', () => {
   it('is stopped by it, and leaves no handler behind', () => {
     const before = process.listenerCount('SIGHUP');
-    const { signal, remove } = abortOnSignals();
+    const { signal, [Symbol.dispose]: remove } = abortOnSignals();
     expect(process.listenerCount('SIGINT')).toBeGreaterThan(0);
     // Not SIGINT: the test runner listens to that one.
     process.emit('SIGHUP', 'SIGHUP');
@@ -15,7 +15,7 @@ describe('a command that streams output until Ctrl-C', () => {
 });
 
 it('a long computation leaves signals their default action, and gives the handlers back', async () => {
-  const { signal, remove } = abortOnSignals();
+  const { signal, [Symbol.dispose]: remove } = abortOnSignals();
   expect(await withDefaultSignals(async () => process.listenerCount('SIGTERM'))).toBe(0);
   process.emit('SIGHUP', 'SIGHUP');
   expect(signal.aborted).toBe(true);

@@ -119,14 +119,10 @@ async function copyDatabase(ctx: Context, from: FileOn, members: readonly Machin
     distant.length === 0 ? [] : await passSnapshot(ctx, from, distant, await sha256On(ctx, from.machine, from.path));
   const others = members.filter((member) => !reached.includes(member));
   if (others.length === 0) return;
-  const scratch = await createScratchDir(workDir(), 'database');
-  try {
-    const copy = join(scratch.path, 'db');
-    await from.machine.exec(ctx, ['cat', from.path], { stdoutFile: copy, timeoutMs: RESTORE_DEADLINE_MS });
-    await mapLimit(others, MACHINES_AT_ONCE, (member) => uploadSnapshot(ctx, member, copy));
-  } finally {
-    await scratch.remove();
-  }
+  await using scratch = await createScratchDir(workDir(), 'database');
+  const copy = join(scratch.path, 'db');
+  await from.machine.exec(ctx, ['cat', from.path], { stdoutFile: copy, timeoutMs: RESTORE_DEADLINE_MS });
+  await mapLimit(others, MACHINES_AT_ONCE, (member) => uploadSnapshot(ctx, member, copy));
 }
 
 /** A member that exits on SIGTERM has written all that it has applied to its database. */

@@ -30,12 +30,8 @@ export async function copyProgram(ctx: Context, fleet: Fleet, from: Machine, to:
     const file = { path, sha256, sizeBytes, isCompressed: false };
     if (await courierOf(fleet).relay(ctx, from, to, file, writeInputArgv(path, MODE, sha256))) return;
   }
-  const scratch = await createScratchDir(workDir(), 'programs');
-  try {
-    const local = join(scratch.path, 'program');
-    await from.exec(ctx, ['cat', path], { stdoutFile: local, timeoutMs: UPLOAD_DEADLINE_MS });
-    await to.upload(ctx, local, path, MODE);
-  } finally {
-    await scratch.remove();
-  }
+  await using scratch = await createScratchDir(workDir(), 'programs');
+  const local = join(scratch.path, 'program');
+  await from.exec(ctx, ['cat', path], { stdoutFile: local, timeoutMs: UPLOAD_DEADLINE_MS });
+  await to.upload(ctx, local, path, MODE);
 }

@@ -83,14 +83,10 @@ export async function write(
 ): Promise<void> {
   const send = (file: string) => machine.exec(ctx, spool('write', sha256, offset), { ...LONG, stdin: { file } });
   if (offset === 0) return void (await send(path));
-  const scratch = await createScratchDir(workDir(), 'transfer');
-  try {
-    const rest = join(scratch.path, 'rest');
-    await pipeline(createReadStream(path, { start: offset }), createWriteStream(rest));
-    await send(rest);
-  } finally {
-    await scratch.remove();
-  }
+  await using scratch = await createScratchDir(workDir(), 'transfer');
+  const rest = join(scratch.path, 'rest');
+  await pipeline(createReadStream(path, { start: offset }), createWriteStream(rest));
+  await send(rest);
 }
 
 /** From one machine to another, which can receive one file at a time. Without `pieces`, from the sender's spool. */

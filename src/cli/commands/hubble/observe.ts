@@ -36,7 +36,7 @@ export async function run(session: Session, { args: [words] }: Invocation<object
   const asked = readFlags(options.output === 'json' ? [...words, '--output=json'] : words);
   const cluster = await spec();
   requireHubble(cluster);
-  const stop = abortOnSignals();
+  using stop = abortOnSignals();
   const ctx: Context = { ...session.ctx, signal: AbortSignal.any([session.ctx.signal, stop.signal]) };
   try {
     const hubble = openHubble(ctx, openFleet(ctx, cluster));
@@ -44,8 +44,6 @@ export async function run(session: Session, { args: [words] }: Invocation<object
   } catch (error) {
     if (stop.signal.aborted) return FAMILIES.aborted;
     throw error;
-  } finally {
-    stop.remove();
   }
 }
 

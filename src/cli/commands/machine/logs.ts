@@ -69,7 +69,7 @@ export async function run(
   const lines = Math.max(1, Number.parseInt(options.lines, 10) || 50);
   const wanted = { lines, follow, component };
   const spec = await session.spec({ isOffline: true });
-  const stop = abortOnSignals();
+  using stop = abortOnSignals();
   const signal = AbortSignal.any([ctx.signal, stop.signal]);
   try {
     await machineLogs({ ...ctx, emit, signal }, spec, machine, wanted);
@@ -77,8 +77,6 @@ export async function run(
     if (follow && !stop.signal.aborted) await setTimeout(SIGNAL_MS);
     if (follow && (stop.signal.aborted || failureOutcome(error) === 'aborted')) return FAMILIES.aborted;
     throw error;
-  } finally {
-    stop.remove();
   }
   return collected ? { data: { machine, lines: collected }, text: () => '' } : 0;
 }

@@ -9,22 +9,18 @@ export function tailJournal(path: string): () => Promise<readonly QuorateEvent[]
   let position = 0;
   let rest = Buffer.alloc(0);
   return async () => {
-    const file = await open(path).catch(() => undefined);
+    await using file = await open(path).catch(() => undefined);
     if (file === undefined) return [];
     const events: QuorateEvent[] = [];
-    try {
-      for (;;) {
-        const { bytesRead, buffer } = await file.read(Buffer.alloc(CHUNK), 0, CHUNK, position);
-        if (bytesRead === 0) return events;
-        position += bytesRead;
-        // Bytes, not text: a character may be cut in two.
-        const content = Buffer.concat([rest, buffer.subarray(0, bytesRead)]);
-        const end = content.lastIndexOf(0x0a) + 1;
-        rest = content.subarray(end);
-        events.push(...content.subarray(0, end).toString().split('\n').flatMap(parseEvent));
-      }
-    } finally {
-      await file.close();
+    for (;;) {
+      const { bytesRead, buffer } = await file.read(Buffer.alloc(CHUNK), 0, CHUNK, position);
+      if (bytesRead === 0) return events;
+      position += bytesRead;
+      // Bytes, not text: a character may be cut in two.
+      const content = Buffer.concat([rest, buffer.subarray(0, bytesRead)]);
+      const end = content.lastIndexOf(0x0a) + 1;
+      rest = content.subarray(end);
+      events.push(...content.subarray(0, end).toString().split('\n').flatMap(parseEvent));
     }
   };
 }

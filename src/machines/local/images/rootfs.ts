@@ -1,5 +1,5 @@
 // The operating system image that local machines share. mmdebstrap makes it from this host's package sources.
-import { chmod, mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtempDisposable, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type ProgressState, withProgress } from '../../../artifacts/progress.ts';
@@ -61,17 +61,13 @@ async function buildImage(ctx: Context, id: string, codename: string): Promise<v
   await deleteUnfinished(ctx, parent);
   const temporary = join(parent, `.${id}.${process.pid}.tmp`);
   const start = Date.now();
-  const config = await mkdtemp(join(tmpdir(), 'quorate-apt-'));
-  try {
-    await withProgress(ctx, 'machine-image', 'build', { detail: 'starting' }, (update) =>
-      runBootstrap(ctx, codename, temporary, config, update),
-    );
-    await customise(temporary);
-    await syncTree(ctx, temporary);
-    await rename(temporary, rootfsDir(id));
-  } finally {
-    await rm(config, { recursive: true, force: true });
-  }
+  await using config = await mkdtempDisposable(join(tmpdir(), 'quorate-apt-'));
+  await withProgress(ctx, 'machine-image', 'build', { detail: 'starting' }, (update) =>
+    runBootstrap(ctx, codename, temporary, config.path, update),
+  );
+  await customise(temporary);
+  await syncTree(ctx, temporary);
+  await rename(temporary, rootfsDir(id));
   ctx.emit('artifact.ready', { artifact: 'machine-image', source: 'build', durationMs: Date.now() - start });
 }
 
