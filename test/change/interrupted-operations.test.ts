@@ -66,7 +66,7 @@ const CASES: readonly Case[] = [
       const { notes = [] } = await json<Diagnosis>('diagnose');
       const paused = notes.find(({ id }) => id === 'rotation-paused');
       expect([paused?.text, paused?.fix]).toEqual([expect.stringContaining('rotate-sa-key --finish'), undefined]);
-      await onCluster('certs', 'rotate-sa-key', '--finish', '--min-age', '0s', '--yes');
+      await onCluster('certs', 'rotate-sa-key', '--finish', '--min-age', '1s', '--yes');
     },
   },
   {
