@@ -1,5 +1,6 @@
 #!/bin/bash
 # name: list-libraries
+# shellcheck shell=bash
 # Prints the libraries that programs load, directly or not. Nothing runs, so the architecture does not matter.
 # list-libraries.sh DIRECTORY PROGRAM...
 set -euo pipefail

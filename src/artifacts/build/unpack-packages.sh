@@ -1,5 +1,6 @@
 #!/bin/bash
 # name: unpack-packages
+# shellcheck shell=bash
 # Unpacks the programs of Debian packages into one directory: unpack-packages.sh DIRECTORY PACKAGE...
 # Older packages have files in /bin, /lib and /sbin, which Debian links to /usr.
 set -euo pipefail
