@@ -61,7 +61,8 @@ export async function startProbeProcess(ctx: Context, spec: ClusterSpec, options
   // recorded.
   ctx.signal.addEventListener('abort', onAbort, { once: true });
   try {
-    const prepared = await link.ask({ ask: 'prepare', spec, options });
+    // `omitted` has a function, which cannot be sent to a process. Only plans need it.
+    const prepared = await link.ask({ ask: 'prepare', spec: { ...spec, omitted: undefined }, options });
     if (prepared.say !== 'prepared')
       throw new QuorateError('INTERNAL', `unexpected message from the probe process: ${prepared.say}`);
     const { series, registers } = prepared;

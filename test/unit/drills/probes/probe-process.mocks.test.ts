@@ -8,7 +8,7 @@ import { makeSpec } from '../../../helpers/spec/spec.ts';
 const unborn = Object.assign(new EventEmitter(), {
   exitCode: null,
   signalCode: null,
-  send: () => true,
+  send: vi.fn((_request: unknown) => true),
   kill: () => false,
 });
 vi.mock('node:child_process', async (original) => ({ ...(await original<object>()), fork: () => unborn }));
@@ -21,4 +21,14 @@ it('a process that cannot be started is an error of the drill, and is not waited
     code: 'COMMAND_FAILED',
     message: 'the probe process failed: spawn node EAGAIN',
   });
+});
+
+it('a cluster.yaml that omits a field with a changed default can be sent to the process', async () => {
+  const ctx = { signal: new AbortController().signal } as Context;
+  const plain = makeSpec();
+  const spec = { ...plain, omitted: { defaults: {}, resolve: () => plain } };
+  const starting = startProbeProcess(ctx, spec, { prefix: 'p', isLight: false });
+  unborn.emit('error', new Error('spawn node EAGAIN'));
+  await expect(starting).rejects.toThrow();
+  expect(structuredClone(unborn.send.mock.lastCall?.[0])).toMatchObject({ ask: 'prepare', spec: { name: plain.name } });
 });
