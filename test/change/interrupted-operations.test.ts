@@ -118,6 +118,8 @@ const CASES: readonly Case[] = [
     afterwards: async () => {
       await rolledOut('ledger');
       expect(await kubectl(['exec', 'deployment/ledger', '--', 'cat', '/data/rows'])).toBe('row');
+      // The killed drain has also left its wait for applications, which is the next finding.
+      await onCluster('up', '--yes');
       await kubectl(['delete', 'deployment/ledger', 'pvc/ledger']);
     },
   },
