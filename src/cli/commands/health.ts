@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { type CheckedCondition, describeConditions, evaluate } from '../../cluster/findings/condition.ts';
 import type { Finding } from '../../cluster/findings/finding.ts';
-import { type Note, noteOf, notesIn } from '../../cluster/findings/views.ts';
+import { isSituation, type Note, noteOf, notesIn } from '../../cluster/findings/views.ts';
 import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { podRetryNotes } from '../../cluster/health/network/chained-plugins.ts';
@@ -153,8 +153,17 @@ async function reportOf(
   const found = [...retries, ...(isSound ? await ifHealthy : [])];
   const { conditions, findings, run } = judgeCluster(spec, { ...gathered, found });
   // The repair of a broken cluster needs what only diagnose reads and explains, such as the writes that it loses.
-  const notes = isSound ? findings.map(noteOf) : notesIn(findings);
+  const notes = isSound ? findings.map(noteOf) : [...unfinishedNotes(findings), ...notesIn(findings)];
   return { cluster: spec.name, healthy: isHealthy({ conditions }), conditions, notes, ...(run && { run }) };
+}
+
+const UNFINISHED: readonly Finding['id'][] = ['run-interrupted', 'restore-unfinished', 'quorum-recovery-unfinished'];
+
+/** An unfinished operation is named in a broken cluster too, because the failed conditions follow from it. */
+function unfinishedNotes(findings: readonly Finding[]): HealthReport['notes'] {
+  return findings
+    .filter((one) => UNFINISHED.includes(one.id) && isSituation(one))
+    .map((one) => noteOf({ ...one, command: 'quorate diagnose', kind: 'inspect' }));
 }
 
 async function beginCheck(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<RunningInspection> {
