@@ -1,4 +1,5 @@
-// Judges histories of registers with porcupine, which searches for a linearization. Standard input: one history a line, as JSON; standard output:
+// Judges histories of registers with porcupine, which searches for a linearization. Standard input: one history a line,
+// as JSON; standard output:
 // `ok`, `illegal` or `unknown` for each.
 package main
 

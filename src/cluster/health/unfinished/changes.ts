@@ -1,7 +1,7 @@
 // What `quorate up` finishes.
 
 import { ifPresent } from '../../../core/reading.ts';
-import { abbreviateNames } from '../../../core/text.ts';
+import { abbreviateNames, shellJoin } from '../../../core/text.ts';
 import type { MachineFacts } from '../../../node/facts/facts.ts';
 import {
   ENDPOINT_PENDING_DIR,
@@ -64,9 +64,11 @@ export const upgrade: Operation = {
     const what = `the ${upgradingTo ? 'upgrade' : 'rollback'} to ${to}`;
     const does = 'continues with the machines that are left';
     // With another version in cluster.yaml, `up` would turn back. Held workers wait for a later stage.
-    const flags = [upgradingTo ? `--to ${to}` : '--rollback', ...(heldWorkers ? ['--control-planes-only'] : [])];
+    const flags = [...(upgradingTo ? ['--to', to] : ['--rollback']), ...(heldWorkers ? ['--control-planes-only'] : [])];
     const next: NextStep =
-      spec.kubernetesVersion === to ? repairWithUp(does) : repairWith(`quorate upgrade ${flags.join(' ')}`, does);
+      spec.kubernetesVersion === to
+        ? repairWithUp(does)
+        : repairWith(shellJoin(['quorate', 'upgrade', ...flags]), does);
     const since = upgradingSince === undefined ? '' : ` since ${upgradingSince}`;
     return [{ what, found: [`the cluster record has had this version as its target${since}`], machines: [], ...next }];
   },

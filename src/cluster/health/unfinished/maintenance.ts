@@ -1,7 +1,7 @@
 // Reboots, moves of volumes and drills.
 
 import { ifPresent, isPresent } from '../../../core/reading.ts';
-import { abbreviateNames } from '../../../core/text.ts';
+import { abbreviateNames, shellJoin } from '../../../core/text.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../node/kubelet/node-labels.ts';
 import { type ClusterSpec, isNode, servesApi } from '../../../spec/types.ts';
 import { repairWith } from '../../advice/next-step.ts';
@@ -74,7 +74,7 @@ export const volumeMove: Operation = {
       ),
       machines: [],
       ...repairWith(
-        `quorate node uncordon ${source}`,
+        shellJoin(['quorate', 'node', 'uncordon', source]),
         'rolls the move back, or finishes it if its last copy is verified',
       ),
     })),

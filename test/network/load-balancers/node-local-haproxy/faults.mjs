@@ -1,4 +1,5 @@
-// Runs the node-local HAProxy against stand-ins for API servers, and prints where a client's connection is after each fault.
+// Runs the node-local HAProxy against stand-ins for API servers, and prints where a client's connection is after each
+// fault.
 // Argument: the role of the machine whose configuration is installed.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -145,6 +145,13 @@ describe('a rotation', () => {
   });
 });
 
+it('quotes the words of a command that come from the cluster', () => {
+  expect(commands(withKube({ volumeMoves: [{ ...MOVE, source: 'w1; id' }] }))).toEqual([
+    "quorate node uncordon 'w1; id'",
+  ]);
+  expect(commands(withRecord({ upgradingTo: 'v1.99.0; id' }))[0]).toBe("quorate upgrade --to 'v1.99.0; id'");
+});
+
 it('names two operations that need two commands', () => {
   const seen = withKube({ volumeMoves: [MOVE] }, rotating('encryption', 'write'));
   expect(commands(seen)).toEqual(['quorate node uncordon w1', 'quorate certs rotate-encryption-key']);
